@@ -4,7 +4,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { curl } from "../lab/client.ts"
-import { waitForAddress, applyConfiguration } from "../lab/actions.ts"
+import { readServiceAddress, applyConfiguration } from "../lab/actions.ts"
 import { checkPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
@@ -30,13 +30,13 @@ try {
     const applied = await runProgram("kubectl", ["--kubeconfig", getKubeconfigPath(lab.layout), "apply", "-f", file])
     if (applied.code !== 0) throw new Error(applied.error)
     const appliedMs = performance.now() - began
-    const ip = await pollUntil("an address", 20_000, () => waitForAddress(lab, object.metadata.name), 2)
+    const ip = await pollUntil("an address", 20_000, () => readServiceAddress(lab, object.metadata.name), 2)
     const addressMs = performance.now() - began
     await pollUntil("an answer", 20_000, async () => ((await curl(lab.layout, ip, 0.3)).ok ? true : undefined), 2)
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })
     await lab.kube.remove(object)
     await pollUntil("the end of the Service", 20_000, async () =>
-      (await waitForAddress(lab, object.metadata.name)) === undefined ? true : undefined,
+      (await readServiceAddress(lab, object.metadata.name)) === undefined ? true : undefined,
     )
   }
   const median = (pick: (row: (typeof rows)[number]) => number): string => {

@@ -30,22 +30,22 @@ export type BgpBackend =
  */
 export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
   // An invalid value is an error with every backend.
-  debounceMs(flags)
-  const named = flags.text("frrk8s-namespace")
-  const passthrough = flags.boolean("frrk8s-secret-passthrough")
-  if (passthrough && type !== "frr-k8s")
+  readDebounceMs(flags)
+  const frrNamespace = flags.text("frrk8s-namespace")
+  const isPassthrough = flags.boolean("frrk8s-secret-passthrough")
+  if (isPassthrough && type !== "frr-k8s")
     throw new UserError("--frrk8s-secret-passthrough requires METALLB_BGP_TYPE=frr-k8s")
-  if (passthrough && named === "")
+  if (isPassthrough && frrNamespace === "")
     throw new UserError("--frrk8s-secret-passthrough requires --frrk8s-namespace to be set")
   switch (type) {
     case "native":
       return { kind: "native" }
     case "frr-k8s": {
-      const namespace = named === "" ? ownNamespace : named
+      const namespace = frrNamespace === "" ? ownNamespace : frrNamespace
       return {
         kind: "frr-k8s",
         namespace,
-        secrets: passthrough ? "backend-only" : namespace === ownNamespace ? "backend" : "speaker",
+        secrets: isPassthrough ? "backend-only" : namespace === ownNamespace ? "backend" : "speaker",
       }
     }
     case "frr":
@@ -67,7 +67,7 @@ export const createFrrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
  */
 const defaultDebounceMs = 100
 
-function debounceMs(flags: FlagValues): number {
+function readDebounceMs(flags: FlagValues): number {
   const text = flags.text("bgp-debounce-timeout")
   if (text !== "" && !/^0*[1-9]\d{0,8}$/.test(text))
     throw new UserError("invalid BGP debounce timeout value, must be a positive integer value")
@@ -94,7 +94,7 @@ export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Lo
     files: { ...files, configuration, pid: FRR_RELOADER_PID_FILE || files.pid },
     hostname: hostname(),
     logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],
-    debounceMs: debounceMs(flags),
+    debounceMs: readDebounceMs(flags),
     query: (command) => queryFrr(sockets, "bgpd", command),
     log,
     time: systemClock,

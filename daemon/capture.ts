@@ -9,7 +9,7 @@ import type { CaptureThreadConfig } from "./threads/capture.ts"
 import { getThreadModule } from "./threads/thread.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
-const refused: CapturedFrames = {
+const disabledReply: CapturedFrames = {
   kind: "captured",
   frames: [],
   dropped: 0,
@@ -37,13 +37,18 @@ export function createCaptureHandler(system: System, { isAllowed, gossip, logLev
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
-    if (actor === undefined) return jsonResponse(refused)
+    if (actor === undefined) return jsonResponse(disabledReply)
     const id = query.get("id") ?? ""
     const address = parseIp(query.get("address") ?? "")
     if (!/^[\w-]{1,40}$/.test(id)) return textResponse("id must have 1 to 40 letters and digits", 400)
     if (address === undefined) return textResponse("address must be an IP address", 400)
-    const make = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({ kind: "capture", id, address, replyTo })
-    const reply = await system.ask<CaptureCommand, CapturedFrames>(actor, make, replyTimeoutMs)
+    const createRequest = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({
+      kind: "capture",
+      id,
+      address,
+      replyTo,
+    })
+    const reply = await system.ask<CaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
     return reply.ok ? jsonResponse(reply.value) : textResponse("the capture thread timed out", 503)
   }
 }

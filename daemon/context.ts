@@ -24,9 +24,9 @@ export interface DaemonContext {
   readonly namespace: string
   readonly ports: HttpPorts
   /** Replaces the handlers of the health port. */
-  readonly answer: (handlers: readonly HttpHandler[]) => void
+  readonly setHealthHandlers: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
-  readonly signalled: Promise<ShutdownCause>
+  readonly shutdownRequested: Promise<ShutdownCause>
   /** The simulated host. It is set if the speaker runs inside the lab's process. */
   readonly simulation?: {
     readonly environment: Environment
@@ -68,11 +68,20 @@ export function initializeDaemon(
   const log = createJsonLog(logLevel)
   setFatalLog(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
-  const tls = tlsOf(flags, log)
-  const namespace = namespaceOf(flags.text("namespace"))
+  const tls = readTlsSettings(flags, log)
+  const namespace = resolveNamespace(flags.text("namespace"))
   const ports = new HttpPorts(log)
-  const answer = openHealthPort({ host: healthHost, port: flags.number("health-probe-port") }, ports)
-  return { flags, log, logLevel, tls, namespace, ports, answer, signalled: waitForSignal(log, flags) }
+  const setHealthHandlers = openHealthPort({ host: healthHost, port: flags.number("health-probe-port") }, ports)
+  return {
+    flags,
+    log,
+    logLevel,
+    tls,
+    namespace,
+    ports,
+    setHealthHandlers,
+    shutdownRequested: waitForSignal(log, flags),
+  }
 }
 
 /**
@@ -82,7 +91,7 @@ export function initializeDaemon(
 function openHealthPort(
   at: { readonly host: string; readonly port: number },
   ports: HttpPorts,
-): DaemonContext["answer"] {
+): DaemonContext["setHealthHandlers"] {
   let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
   if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHandlers(handlers, request)]))
   return (next) => {
@@ -90,7 +99,7 @@ function openHealthPort(
   }
 }
 
-function tlsOf(flags: FlagValues, log: Log): TlsSettings {
+function readTlsSettings(flags: FlagValues, log: Log): TlsSettings {
   const names = ["tls-cipher-suites", "tls-curve-preferences", "tls-min-version"] as const
   const settings = parseTlsSettings(flags.text(names[0]), flags.text(names[1]), flags.text(names[2]))
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
@@ -101,7 +110,7 @@ function tlsOf(flags: FlagValues, log: Log): TlsSettings {
   return settings.value
 }
 
-function namespaceOf(flag: string): string {
+function resolveNamespace(flag: string): string {
   if (flag !== "") return flag
   try {
     return fs.readFileSync(namespaceFile, "utf8").trim()

@@ -64,19 +64,19 @@ export async function runController(context: DaemonContext): Promise<number> {
     name: "controller",
     environment: createRealEnvironment(),
     log,
-    crashed: (...crash) => history.crashed(...crash),
+    crashed: (...crash) => history.recordCrash(...crash),
   })
   const history = startHistory(system, context, {
     component: "controller",
     name: flags.text("pod-name") || "controller",
   })
   const isAllocator = mode !== "onlywebhook"
-  const lead = createLeadership(cluster, context)
-  let synced = false
+  const leadership = createLeadership(cluster, context)
+  let isSynced = false
   if (isAllocator) {
     // A standby keeps its cache warm, so that it can take over quickly.
-    api.watch({ services: true, configuration: true }, { synced: () => (synced = true) })
-    const isLeader = () => lead.role() === "leader"
+    api.watch({ services: true, configuration: true }, { synced: () => (isSynced = true) })
+    const isLeader = () => leadership.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
@@ -87,7 +87,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       id: "controller",
       actor: controllerActor,
       config: omitUndefined({
-        api: restrictToLeader(api, lead.leading),
+        api: restrictToLeader(api, leadership.isLeading),
         namespace,
         isLeader,
         history: history.ref,
@@ -98,10 +98,10 @@ export async function runController(context: DaemonContext): Promise<number> {
     })
     const beginWork = async () => {
       // The previous leader may have assigned addresses that the watch has not delivered yet.
-      if (synced) await api.relistServices()
-      if (lead.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
+      if (isSynced) await api.relistServices()
+      if (leadership.role() === "leader") system.send<ControllerCommand>(controller, { kind: "lead" })
     }
-    lead.start({
+    leadership.start({
       started: () => void beginWork(),
       async stopped() {
         await system.ask<ControllerCommand, unknown>(
@@ -123,7 +123,7 @@ export async function runController(context: DaemonContext): Promise<number> {
           cluster,
           namespace,
           secretName,
-          isLeader: lead.leading,
+          isLeader: leadership.isLeading,
           log,
           time: systemClock,
         })
@@ -133,9 +133,9 @@ export async function runController(context: DaemonContext): Promise<number> {
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
   const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
-    const ofAllocator = await readAllocatorMetrics()
-    const ofWriter = ofAllocator && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
-    return ofAllocator && ofWriter && { allocator: ofAllocator, writer: ofWriter }
+    const allocatorMetrics = await readAllocatorMetrics()
+    const writerMetrics = allocatorMetrics && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
+    return allocatorMetrics && writerMetrics && { allocator: allocatorMetrics, writer: writerMetrics }
   }
   const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
@@ -144,26 +144,27 @@ export async function runController(context: DaemonContext): Promise<number> {
     )
   }
 
-  let ready = false
+  let isReady = false
   try {
     return await runUntilStopped({
       context,
       system,
-      notReady: async () => {
+      getNotReadyReason: async () => {
         // A standby that takes over stays ready, so that it keeps serving webhooks.
-        ready ||=
-          !isAllocator || (lead.role() === "standby" ? synced : ((await readAllocatorMetrics())?.isReady ?? false))
-        if (ready) return lead.notReady()
-        return synced
+        isReady ||=
+          !isAllocator ||
+          (leadership.role() === "standby" ? isSynced : ((await readAllocatorMetrics())?.isReady ?? false))
+        if (isReady) return leadership.getNotReadyReason()
+        return isSynced
           ? "the initial sync of Services is not complete"
           : "waiting for the initial sync with the API server"
       },
-      readyText: () => (isAllocator && lead.role() === "standby" ? "standby" : "ok"),
+      getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
         scrape(async (to) => {
           exportCommonMetrics(to, system, cluster)
-          context.ports.metrics(to)
-          await history.metrics(to)
+          context.ports.exportMetrics(to)
+          await history.exportMetrics(to)
           const leaderState = await readLeaderMetrics()
           exportControllerClientMetrics(to, leaderState)
           if (leaderState) exportControllerMetrics(to, leaderState.allocator)
@@ -172,12 +173,12 @@ export async function runController(context: DaemonContext): Promise<number> {
             ...(leaderState ? listControllerWorkQueues(leaderState) : []),
             toWorkQueueMetrics("PoolStatusController", writes.ipaddresspools),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
-            ...(webhooks?.work() ?? []),
+            ...(webhooks?.listWorkQueues() ?? []),
           ])
           exportEventMetrics(to, api.eventCounts())
-          if (isAllocator) exportLeaderMetrics(to, lead)
+          if (isAllocator) exportLeaderMetrics(to, leadership)
           exportDeadNodeMetrics(to, await readDeadNodes())
-          webhooks?.metrics(to)
+          webhooks?.exportMetrics(to)
         }),
       access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
       handlers: [
@@ -188,15 +189,15 @@ export async function runController(context: DaemonContext): Promise<number> {
         history.handler,
       ],
       async beforeStop() {
-        await lead.stop()
-        await history.stopping()
+        await leadership.stop()
+        await history.recordShutdown()
         await webhooks?.drain()
       },
     })
   } finally {
     gossipKey.stop()
     await chartResources?.stop()
-    await lead.stop()
+    await leadership.stop()
     await webhooks?.stop()
     await api.stop()
     await cluster.close()

@@ -4,7 +4,7 @@ import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } fr
 export interface Drainable {
   /** Returns undefined if the speaker does not reply in time. */
   readonly status: () => Promise<DrainStatus | undefined>
-  readonly drain: (drained: boolean) => void
+  readonly drain: (isDrained: boolean) => void
 }
 
 /**
@@ -22,7 +22,7 @@ export const createDrainHandler =
     if (method === "GET") return jsonResponse(before)
     const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
     if (method === "POST" && stranded.length > 0 && query.get("force") !== "true")
-      return textResponse(refusal(stranded), 409)
+      return textResponse(describeRefusal(stranded), 409)
     drain(method === "POST")
     const after = await status()
     return after === undefined ? timeoutResponse : jsonResponse(after)
@@ -33,15 +33,15 @@ export const createDrainStatusHandler =
   (status: Drainable["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
-    const now = await status()
-    return now === undefined ? timeoutResponse : jsonResponse(now)
+    const current = await status()
+    return current === undefined ? timeoutResponse : jsonResponse(current)
   }
 
 const timeoutResponse: HandlerResponse = textResponse("the speaker did not answer in time", 503)
 
 const maxListed = 5
 
-function refusal(stranded: DrainStatus["services"]): string {
+function describeRefusal(stranded: DrainStatus["services"]): string {
   const names = stranded.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
   const more = stranded.length > maxListed ? ` and ${stranded.length - maxListed} more` : ""
   return `no other node can announce ${names.join(", ")}${more}; use --force to drain anyway`

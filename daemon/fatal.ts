@@ -24,7 +24,7 @@ export async function logFatalError(running: Promise<number>): Promise<number> {
     return await running
   } catch (error) {
     if (error instanceof UserError) {
-      const message = messages.find((one) => error.message.startsWith(`${one}: `))
+      const message = messages.find((prefix) => error.message.startsWith(`${prefix}: `))
       const cause = message === undefined ? error.message : error.message.slice(message.length + 2)
       log?.error(message ?? "failed to start", { op: "startup", error: cause })
     }

@@ -12,12 +12,12 @@ export function ensureGossipKey(
   const name = flags.text("ml-secret-name")
   const deployment = flags.text("deployment")
   let retry: NodeJS.Timeout | undefined
-  let stopped = name === ""
+  let isStopped = name === ""
   let lastLoggedError = ""
 
   async function ensure(): Promise<void> {
     const result = await ensureMemberlistSecret(cluster, { namespace, name, deployment })
-    if (stopped) return
+    if (isStopped) return
     if (!result.ok) {
       if (result.error !== lastLoggedError)
         log.error("failed to create memberlist secret", { op: "CreateMlSecret", error: result.error })
@@ -27,10 +27,10 @@ export function ensureGossipKey(
     else log.debug("secret already exists, nothing to do", { op: "CreateMlSecret", name })
   }
 
-  if (!stopped) void ensure()
+  if (!isStopped) void ensure()
   return {
     stop() {
-      stopped = true
+      isStopped = true
       clearTimeout(retry)
     },
   }

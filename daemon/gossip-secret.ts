@@ -21,7 +21,7 @@ export interface GossipSecret {
   /** The initial gossip key, byte for byte as in the Secret. */
   readonly key: Promise<Uint8Array>
   /** Returns the reason why there is no key yet, or undefined. */
-  readonly missing: () => string | undefined
+  readonly getWaitReason: () => string | undefined
   /** Watches the key from now on, and calls `onChange` at each step of a rotation. */
   readonly follow: (onChange: (keyring: Keyring) => void) => void
   readonly stop: () => void
@@ -39,34 +39,34 @@ export function loadGossipSecret(
   if (directory === "") return undefined
   const file = `${directory}/secretkey`
   const name = flags.text("ml-secret-name")
-  const ending = new AbortController()
+  const stopped = new AbortController()
   let lastLoggedError: string | undefined
   let retry: NodeJS.Timeout | undefined
 
-  async function load(found: (key: Uint8Array) => void): Promise<void> {
+  async function load(onLoaded: (key: Uint8Array) => void): Promise<void> {
     const mounted = readMounted(file)
     const key = mounted.ok ? mounted : await readSecret()
-    if (ending.signal.aborted) return
+    if (stopped.signal.aborted) return
     if (key.ok) {
       if (lastLoggedError !== undefined) log.info("loaded the gossip key", { op: "gossipKey" })
       lastLoggedError = undefined
-      return found(key.value)
+      return onLoaded(key.value)
     }
-    const reason = [mounted, key].flatMap((one) => (one.ok ? [] : [one.error])).join("; ")
+    const reason = [mounted, key].flatMap((attempt) => (attempt.ok ? [] : [attempt.error])).join("; ")
     if (reason !== lastLoggedError)
       log.warn("waiting for the gossip key; this node announces nothing by layer 2 without it", {
         op: "gossipKey",
         reason,
       })
     lastLoggedError = reason
-    retry = setTimeout(() => void load(found), retryMs)
+    retry = setTimeout(() => void load(onLoaded), retryMs)
   }
 
   async function readSecret(): Promise<Result<Uint8Array, string>> {
     const { path, resource } = secretCollection(namespace)
-    const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: ending.signal })
+    const response = await cluster.request({ verb: "get", path: `${path}/${name}`, resource, signal: stopped.signal })
     if (!response.ok) return err(`the Secret ${namespace}/${name} cannot be read: ${response.error.message}`)
-    const key = keyOf(response.value)
+    const key = decodeKey(response.value)
     return key.length === 0 ? err(`the Secret ${namespace}/${name} has no secretkey`) : ok(key)
   }
 
@@ -75,13 +75,13 @@ export function loadGossipSecret(
    * key.
    */
   function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
-    if (initial.length === 0 || ending.signal.aborted) return
+    if (initial.length === 0 || stopped.signal.aborted) return
     const rotation = new KeyRotation(initial, time, (keyring, step) => {
       log.info(rotationMessages[step], { op: "gossipKey" })
       onChange(keyring)
     })
     const collection = { ...secretCollection(namespace), fieldSelector: `metadata.name=${name}` }
-    const informer = startInformer({ cluster, collection, keep: keyOf, log, time })
+    const informer = startInformer({ cluster, collection, keep: decodeKey, log, time })
     let isSameSecret = false
     function update(): void {
       const [watched] = informer.values.values()
@@ -91,26 +91,26 @@ export function loadGossipSecret(
     }
     informer.listen({ changed: update })
     const poll = setInterval(update, filePollMs)
-    ending.signal.addEventListener("abort", () => {
+    stopped.signal.addEventListener("abort", () => {
       clearInterval(poll)
       rotation.stop()
       void informer.stop()
     })
   }
 
-  const key = new Promise<Uint8Array>((found) => void load(found))
+  const key = new Promise<Uint8Array>((onLoaded) => void load(onLoaded))
   return {
     key,
     follow: (onChange) => void key.then((initial) => follow(initial, onChange)),
-    missing: () => (lastLoggedError === undefined ? undefined : `no gossip key: ${lastLoggedError}`),
+    getWaitReason: () => (lastLoggedError === undefined ? undefined : `no gossip key: ${lastLoggedError}`),
     stop() {
-      ending.abort()
+      stopped.abort()
       clearTimeout(retry)
     },
   }
 }
 
-const keyOf = (secret: unknown): Uint8Array =>
+const decodeKey = (secret: unknown): Uint8Array =>
   Uint8Array.from(Buffer.from(asString(getObjectAt(secret, "data")["secretkey"]), "base64"))
 
 function readMounted(file: string): Result<Uint8Array, string> {

@@ -33,11 +33,11 @@ export class HistoryFileWriter implements HistoryFiles {
   async read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }> {
     await this.flush()
     await fs.mkdir(path.dirname(this.#file)).catch(() => undefined) // Ignore errors here, because a later write reports them.
-    const before = await this.#readTail(this.#before)
-    const present = await this.#readTail(this.#file)
+    const rotated = await this.#readTail(this.#rotatedFile)
+    const current = await this.#readTail(this.#file)
     // The two files together may exceed the maximum string length.
-    const lines = [before, present].flatMap((text) => text.split("\n").filter((line) => line !== ""))
-    return { lines, characters: present.length }
+    const lines = [rotated, current].flatMap((text) => text.split("\n").filter((line) => line !== ""))
+    return { lines, characters: current.length }
   }
 
   append(lines: readonly string[]): void {
@@ -52,7 +52,7 @@ export class HistoryFileWriter implements HistoryFiles {
     await this.#writing
   }
 
-  get #before(): string {
+  get #rotatedFile(): string {
     return `${this.#file}.1`
   }
 
@@ -72,7 +72,7 @@ export class HistoryFileWriter implements HistoryFiles {
         await handle.close()
       }
     } catch (thrown) {
-      if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") this.#failed("read", thrown)
+      if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") this.#logFailure("read", thrown)
       return ""
     }
   }
@@ -95,25 +95,25 @@ export class HistoryFileWriter implements HistoryFiles {
     await new Promise(setImmediate)
     while (this.#waiting.length > 0) {
       const next = this.#waiting.findIndex(({ isNew }, i) => isNew && i > 0)
-      const some = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next)
-      const text = some.map((one) => one.text).join("")
+      const batch = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next)
+      const text = batch.map((item) => item.text).join("")
       this.#waitingCharacters -= text.length
       try {
-        if (some[0]?.isNew === true) await fs.rename(this.#file, this.#before).catch(unlessMissing)
+        if (batch[0]?.isNew === true) await fs.rename(this.#file, this.#rotatedFile).catch(ignoreMissingFile)
         // The previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
         if (this.#isFailing) this.#log.info("the history file can be written again", { file: this.#file })
         this.#isFailing = false
       } catch (thrown) {
-        for (const { count } of some) this.lost += count
-        this.#failed("write", thrown)
+        for (const { count } of batch) this.lost += count
+        this.#logFailure("write", thrown)
       }
     }
   }
 
   /** Logs only the first of consecutive failures. */
-  #failed(op: "read" | "write", thrown: unknown): void {
+  #logFailure(op: "read" | "write", thrown: unknown): void {
     if (!this.#isFailing)
       this.#log.warn(`cannot ${op} the history file; entries are kept in memory`, {
         file: this.#file,
@@ -123,6 +123,6 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 }
 
-function unlessMissing(thrown: unknown): void {
+function ignoreMissingFile(thrown: unknown): void {
   if ((thrown as NodeJS.ErrnoException).code !== "ENOENT") throw thrown
 }

@@ -24,11 +24,11 @@ export interface DaemonHistory {
   /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
-  readonly metrics: (to: MetricsExporter) => Promise<void>
+  readonly exportMetrics: (to: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
-  readonly crashed: (actor: string, reasons: string) => void
+  readonly recordCrash: (actor: string, reasons: string) => void
   /** Records the shutdown. Call it just before the actors stop. */
-  readonly stopping: () => Promise<void>
+  readonly recordShutdown: () => Promise<void>
 }
 
 interface Self {
@@ -49,9 +49,14 @@ export function startHistory(
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
-    const off: HttpHandler = ({ path }) =>
+    const handler: HttpHandler = ({ path }) =>
       path === "/debug/history" ? textResponse("the history is disabled (--history-entries is 0)", 404) : undefined
-    return { handler: off, metrics: async () => undefined, crashed: () => undefined, stopping: async () => undefined }
+    return {
+      handler,
+      exportMetrics: async () => undefined,
+      recordCrash: () => undefined,
+      recordShutdown: async () => undefined,
+    }
   }
   const directory = flags.text("history-dir")
   const files =
@@ -72,7 +77,7 @@ export function startHistory(
     const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
     if (page === undefined) return textResponse("the history did not answer in time", 503)
     const { lines, ...rest } = page
-    const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: subnets(), ...rest })
+    const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
     // The lines are already JSON, so they are not parsed again.
     return { status: 200, type: "application/json", body: `${header.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
   }
@@ -80,18 +85,22 @@ export function startHistory(
   return {
     ref: historyRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
-    async metrics(to) {
-      const make = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
-      const counts = await queryActor(system, historyRef, make)
+    async exportMetrics(to) {
+      const createRequest = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
+      const counts = await queryActor(system, historyRef, createRequest)
       if (counts !== undefined) exportHistoryMetrics(to, counts)
     },
-    crashed(actor, reasons) {
+    recordCrash(actor, reasons) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
       system.send(historyRef, { kind: "entry", entry })
     },
-    async stopping() {
-      const make = (replyTo: ActorRef<"written">): HistoryCommand => ({ kind: "stopping", atMs: Date.now(), replyTo })
-      await queryActor(system, historyRef, make, stoppingWithinMs)
+    async recordShutdown() {
+      const createRequest = (replyTo: ActorRef<"written">): HistoryCommand => ({
+        kind: "stopping",
+        atMs: Date.now(),
+        replyTo,
+      })
+      await queryActor(system, historyRef, createRequest, stoppingWithinMs)
     },
   }
 }
@@ -100,10 +109,12 @@ export function startHistory(
 const maxSubnets = 50
 
 /** Returns the subnets of this host's interfaces. Two nodes that share a subnet are on the same network segment. */
-function subnets(): readonly string[] {
-  const all = Object.values(os.networkInterfaces()).flatMap((one = []) => one)
-  const own = all.flatMap(({ cidr, internal }) => (internal || cidr === null ? [] : (parsePrefix(cidr)?.text ?? [])))
-  return [...new Set(own)].slice(0, maxSubnets)
+function listSubnets(): readonly string[] {
+  const all = Object.values(os.networkInterfaces()).flatMap((addresses = []) => addresses)
+  const prefixes = all.flatMap(({ cidr, internal }) =>
+    internal || cidr === null ? [] : (parsePrefix(cidr)?.text ?? []),
+  )
+  return [...new Set(prefixes)].slice(0, maxSubnets)
 }
 
 /** Parses the query, or returns an error message. A query about this node selects all entries. */

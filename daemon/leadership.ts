@@ -21,9 +21,9 @@ export interface Leadership {
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
   /** Returns true while this controller leads. It checks the clock, so it is false right after a long pause. */
-  readonly leading: () => boolean
+  readonly isLeading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
-  readonly notReady: () => string | undefined
+  readonly getNotReadyReason: () => string | undefined
   /** Starts the campaign. */
   readonly start: (on: LeadershipHandlers) => void
   /** Stops the work and releases the Lease, so that a standby takes over at once. */
@@ -44,10 +44,10 @@ export function createLeadership(
   cluster: Cluster,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
 ): Leadership {
-  const electing = flags.boolean("leader-elect")
-  const leaseDurationMs = durationOf(flags.text("leader-elect-lease-duration"))
+  const isElectionEnabled = flags.boolean("leader-elect")
+  const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
-  const ending = new AbortController()
+  const stopping = new AbortController()
   let role: "leader" | "standby" = "standby"
   let isStandalone = false
   let election: Election | undefined
@@ -62,28 +62,28 @@ export function createLeadership(
   }
 
   async function campaign(on: LeadershipHandlers): Promise<void> {
-    if (!electing) {
+    if (!isElectionEnabled) {
       isStandalone = true
       return becomeLeader(on, "leader election is disabled; this controller is active", {})
     }
-    const allowed = await checkLeaseAccess(cluster, namespace, ending.signal, log)
-    if (ending.signal.aborted) return
-    if (!allowed.isAllowed) {
+    const access = await checkLeaseAccess(cluster, namespace, stopping.signal, log)
+    if (stopping.signal.aborted) return
+    if (!access.isAllowed) {
       isStandalone = true
       log.warn(
         `access to the Lease ${namespace}/${leaseName} is forbidden, so leader election is off. Run one replica, or grant get, ` +
           "create and update on leases of coordination.k8s.io in this namespace",
-        { op: "leaderElection", reason: allowed.reason },
+        { op: "leaderElection", reason: access.reason },
       )
       becomeLeader(on, "this controller is active", {})
-      if (!(await waitForLeaseAccess(cluster, namespace, ending.signal, log))) return
+      if (!(await waitForLeaseAccess(cluster, namespace, stopping.signal, log))) return
       log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
       isStandalone = false
       role = "standby"
       await on.stopped()
-      if (ending.signal.aborted) return
+      if (stopping.signal.aborted) return
     }
-    const lease = { namespace, name: leaseName, identity, ...timings(leaseDurationMs) }
+    const lease = { namespace, name: leaseName, identity, ...deriveTimings(leaseDurationMs) }
     const started = startLeaderElection(
       cluster,
       lease,
@@ -105,8 +105,8 @@ export function createLeadership(
   return {
     role: () => role,
     lease: () => (election === undefined ? undefined : leaseName),
-    leading: () => isStandalone || (election?.isLeader() ?? false),
-    notReady: () =>
+    isLeading: () => isStandalone || (election?.isLeader() ?? false),
+    getNotReadyReason: () =>
       election?.isForbidden()
         ? `this controller cannot lead without the rights to get, create and update the Lease ${namespace}/${leaseName}`
         : undefined,
@@ -114,7 +114,7 @@ export function createLeadership(
       campaigning = campaign(on)
     },
     async stop(): Promise<void> {
-      ending.abort()
+      stopping.abort()
       await campaigning
       if (isStandalone) await endWork()
       await election?.stop()
@@ -123,32 +123,32 @@ export function createLeadership(
 }
 
 /** Wraps the API so that the controller's writes are dropped unless it is the leader. */
-export function restrictToLeader(api: ClusterApi, leading: () => boolean): ClusterApi {
+export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
-      leading() ? api.writeServiceStatus(write) : { kind: "failed", message: "this controller is not the leader" },
+      isLeader() ? api.writeServiceStatus(write) : { kind: "failed", message: "this controller is not the leader" },
     recordEvent(event) {
-      if (leading()) api.recordEvent(event)
+      if (isLeader()) api.recordEvent(event)
     },
     recordNodeEvent(event) {
-      if (leading()) api.recordNodeEvent(event)
+      if (isLeader()) api.recordNodeEvent(event)
     },
     writePoolStatus(status) {
-      if (leading()) api.writePoolStatus(status)
+      if (isLeader()) api.writePoolStatus(status)
     },
     reportConfiguration(report) {
-      if (leading()) api.reportConfiguration(report)
+      if (isLeader()) api.reportConfiguration(report)
     },
     setDesiredServiceStatuses: (desired) => api.setDesiredServiceStatuses(desired),
     setDesiredSessionStates: (desired) => api.setDesiredSessionStates(desired),
     setDesiredServiceConditions(desired) {
-      if (leading()) api.setDesiredServiceConditions(desired)
+      if (isLeader()) api.setDesiredServiceConditions(desired)
     },
     reportServices: (report) => api.reportServices(report),
     reportSilentNodes: (report) => api.reportSilentNodes(report),
     setDesiredPodReadiness(node, readiness) {
-      if (leading()) api.setDesiredPodReadiness(node, readiness)
+      if (isLeader()) api.setDesiredPodReadiness(node, readiness)
     },
     readKubeletRenewTime: (node) => api.readKubeletRenewTime(node),
     checkConnection: () => api.checkConnection(),
@@ -180,13 +180,13 @@ async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: A
 }
 
 /** Derives the election timings in the proportions of Kubernetes' defaults: 15 s, 10 s and 2 s. */
-const timings = (leaseDurationMs: number) => ({
+const deriveTimings = (leaseDurationMs: number) => ({
   leaseDurationMs,
   renewDeadlineMs: (leaseDurationMs * 2) / 3,
   retryPeriodMs: (leaseDurationMs * 2) / 15,
 })
 
-function durationOf(text: string): number {
+function parseLeaseDurationMs(text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined || ms < 1_000 || ms > 3_600_000)
     throw new UserError(`--leader-elect-lease-duration: ${JSON.stringify(text)} is not a duration between 1s and 1h`)

@@ -19,15 +19,21 @@ const maxListLength = 200
  * so the last line before an exit is not lost.
  */
 export function createJsonLog(level: LogLevel, fd = 1): Log {
-  const line =
+  const createWriter =
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {
       if (levels[at] < levels[level]) return
       const head = { level: at, ts: new Date().toISOString(), caller: findLogCaller() }
-      write(fd, escapeControlCharacters(`${jsonText({ ...head, ...fields, msg: message })}\n`))
+      write(fd, escapeControlCharacters(`${stringifyLine({ ...head, ...fields, msg: message })}\n`))
     }
   const isDebugEnabled = levels.debug >= levels[level]
-  return { isDebugEnabled, debug: line("debug"), info: line("info"), warn: line("warn"), error: line("error") }
+  return {
+    isDebugEnabled,
+    debug: createWriter("debug"),
+    info: createWriter("info"),
+    warn: createWriter("warn"),
+    error: createWriter("error"),
+  }
 }
 
 /** Truncates long strings and lists, recursively. */
@@ -46,16 +52,16 @@ function truncate(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, truncate(member)]))
 }
 
-function jsonText(line: object): string {
-  const plain = (_: string, value: unknown) => {
+function stringifyLine(createWriter: object): string {
+  const replaceValue = (_: string, value: unknown) => {
     if (value instanceof Error) return truncateText(value.message, maxTextLength)
     return typeof value === "bigint" ? String(value) : value
   }
   try {
-    return JSON.stringify(truncate(line), plain)
+    return JSON.stringify(truncate(createWriter), replaceValue)
   } catch (error) {
     // A field is circular. The string fields are still logged.
-    const texts = Object.entries(line).filter(([, value]) => typeof value === "string")
+    const texts = Object.entries(createWriter).filter(([, value]) => typeof value === "string")
     return JSON.stringify({ ...truncate(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
   }
 }

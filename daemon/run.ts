@@ -29,9 +29,9 @@ export interface DaemonRunOptions {
   readonly context: DaemonContext
   readonly system: System
   /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
-  readonly notReady: () => string | undefined | Promise<string | undefined>
+  readonly getNotReadyReason: () => string | undefined | Promise<string | undefined>
   /** The body of a successful `/readyz`. Default `ok`. */
-  readonly readyText?: () => string
+  readonly getReadyText?: () => string
   readonly metrics: () => Promise<string>
   /** Authorizes requests to the metrics port. */
   readonly access: AccessCheck
@@ -49,17 +49,17 @@ export interface DaemonRunOptions {
 }
 
 /** Opens the remaining ports, and runs until a signal arrives or the root supervisor fails. Returns the exit code. */
-export async function runUntilStopped(running: DaemonRunOptions): Promise<number> {
-  const { context, system } = running
+export async function runUntilStopped(options: DaemonRunOptions): Promise<number> {
+  const { context, system } = options
   const { log } = context
   if (process.platform === "linux" && context.simulation === undefined) returnUnusedMemory()
   try {
-    openPorts(running)
-    const shutdown = await Promise.race([context.signalled, waitForFailure(system)])
+    openPorts(options)
+    const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])
     if (shutdown.hasFailed) log.error("the root supervisor failed", { op: "shutdown", error: shutdown.reason })
     log.info("starting shutdown", { op: "shutdown", reason: shutdown.reason })
-    context.answer([createHealthHandler(() => "the daemon is shutting down")])
-    if (!shutdown.hasFailed) await running.beforeStop()
+    context.setHealthHandlers([createHealthHandler(() => "the daemon is shutting down")])
+    if (!shutdown.hasFailed) await options.beforeStop()
     return shutdown.hasFailed ? 1 : 0
   } finally {
     // Simulated actors end with their host, and can no longer answer.
@@ -70,10 +70,13 @@ export async function runUntilStopped(running: DaemonRunOptions): Promise<number
 /** Opens the metrics, debug and profiling ports in the background. */
 function openPorts({ context, system, ...running }: DaemonRunOptions): void {
   const { flags, log, tls, ports } = context
-  const health = createHealthHandler(running.notReady, running.readyText)
+  const health = createHealthHandler(running.getNotReadyReason, running.getReadyText)
   const debugHandlers = [...running.handlers, createActorsHandler(system)]
   const metrics = createMetricsHandler(running.metrics)
-  context.answer([health, ...[...(running.guards ?? []), ...debugHandlers, metrics].map(localOnly)])
+  context.setHealthHandlers([
+    health,
+    ...[...(running.guards ?? []), ...debugHandlers, metrics].map(restrictToLocalClients),
+  ])
 
   const port = flags.number("port")
   if (port !== 0) {
@@ -83,17 +86,17 @@ function openPorts({ context, system, ...running }: DaemonRunOptions): void {
     const open = () => void ports.keepOpen("metrics", () => openMetricsPort(options))
     // A self-signed certificate needs a child process and an RSA key. Under a CPU limit, defer it so that announcements start
     // first.
-    if (certDirectory === "" && hasCpuLimit()) whenStarted(open)
+    if (certDirectory === "" && hasCpuLimit()) runAfterStartup(open)
     else open()
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const changing = [...(running.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
-    ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...changing]))
+    const mutatingHandlers = [...(running.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
+    ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...mutatingHandlers]))
   }
-  const profiled = flags.text("pprof-bind-address")
-  if (profiled !== "") {
-    const at = parseProfilingAddress(profiled)
+  const pprofAddress = flags.text("pprof-bind-address")
+  if (pprofAddress !== "") {
+    const at = parseProfilingAddress(pprofAddress)
     if (!at.ok) throw new UserError(at.error)
     const profiling = startProfiling()
     ports.keepOpen("profiling", async () => serveHttp(at.value, [(await profiling).handler]))
@@ -112,20 +115,20 @@ const maxStartMs = 20_000
 const busyShare = 0.03
 
 /** Calls `action` when this process is no longer busy with its start. */
-function whenStarted(action: () => void): void {
+function runAfterStartup(action: () => void): void {
   const before = process.cpuUsage()
   setTimeout(() => {
     const { user, system } = process.cpuUsage(before)
-    if ((user + system) / 1000 > busyShare * startCheckMs && performance.now() < maxStartMs) whenStarted(action)
+    if ((user + system) / 1000 > busyShare * startCheckMs && performance.now() < maxStartMs) runAfterStartup(action)
     else action()
   }, startCheckMs).unref()
 }
 
 /** Restricts a handler to local processes and port forwarding, because it reveals Services, pools and peers. */
-const localOnly =
+const restrictToLocalClients =
   (handler: HttpHandler): HttpHandler =>
   (request) =>
-    request.local ? handler(request) : undefined
+    request.isLocal ? handler(request) : undefined
 
 async function waitForFailure(system: System): Promise<ShutdownCause> {
   const exit = await system.exited

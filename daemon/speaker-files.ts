@@ -15,7 +15,7 @@ export const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
 export function readExcludedInterfaces(file = excludedInterfacesFile): string | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
-  const invalid = (reason: string) =>
+  const createError = (reason: string) =>
     new UserError(`failed to parse announcedInterfacesToExclude from configMap: ${file}: ${reason}`)
   let list: unknown
   try {
@@ -23,12 +23,13 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
       (parse(text.toString("utf8")) as { announcedInterfacesToExclude?: unknown } | null)
         ?.announcedInterfacesToExclude ?? []
   } catch {
-    throw invalid("invalid YAML")
+    throw createError("invalid YAML")
   }
-  if (!Array.isArray(list) || !list.every((one) => typeof one === "string")) throw invalid("not a list of strings")
-  const pattern = list.length === 0 ? undefined : list.map((one) => `(${one})`).join("|")
+  if (!Array.isArray(list) || !list.every((pattern) => typeof pattern === "string"))
+    throw createError("not a list of strings")
+  const pattern = list.length === 0 ? undefined : list.map((pattern) => `(${pattern})`).join("|")
   const compiled = compileInterfacePattern("excludeInterfaces", pattern)
-  if (!compiled.ok) throw invalid(compiled.error.message)
+  if (!compiled.ok) throw createError(compiled.error.message)
   return pattern
 }
 

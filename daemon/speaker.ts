@@ -25,7 +25,7 @@ import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
-import { awaitFrrSessions } from "./frr/readiness.ts"
+import { createFrrReadiness } from "./frr/readiness.ts"
 import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
 import { getThreadModule } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
@@ -76,8 +76,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
   disableParallelGc()
-  const threads = threadsOf(flags, context.logLevel)
-  const gossip = gossipConfig(flags, nodeName, context.logLevel)
+  const threads = configureThreads(flags, context.logLevel)
+  const gossip = configureGossip(flags, nodeName, context.logLevel)
   if (!gossip) {
     log.info("not starting fast dead node detection (memberlist), need ml-bindaddr / ml-labels config")
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
@@ -86,7 +86,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const witness = openWitness(flags, process.env)
   // Only the gossip thread waits for the key.
   const secret = gossip && loadGossipSecret(cluster, context)
-  const keyed = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
+  const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
   const api = createClusterApi(
     cluster,
@@ -109,10 +109,10 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     name: "speaker",
     environment: context.simulation?.environment ?? createRealEnvironment(),
     log,
-    crashed: (...crash) => history.crashed(...crash),
+    crashed: (...crash) => history.recordCrash(...crash),
   })
   const history = startHistory(system, context, { component: "speaker", name: nodeName })
-  const capturing = createCaptureHandler(system, {
+  const captureHandler = createCaptureHandler(system, {
     isAllowed: flags.boolean("capture"),
     gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
     logLevel: context.logLevel,
@@ -122,8 +122,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     api,
     threads: omitUndefined({
       ...threads,
-      ...bgpThreads(frr, context.logLevel),
-      gossip: gossip && thread("gossip", keyed),
+      ...configureBgpThreads(frr, context.logLevel),
+      gossip: gossip && createThreadEntry("gossip", gossipWithKey),
     }),
     frr: backend.kind === "native" ? undefined : { mode: backend.kind, secrets: backend.secrets },
     loadBalancerClass: flags.text("lb-class") || undefined,
@@ -135,30 +135,30 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     witness,
     memberlistLabels: gossip ? flags.text("ml-labels") : undefined,
     history: history.ref,
-    nodeWatch: gossip && portsOf(flags, gossip.bindPort),
+    nodeWatch: gossip && getProbePorts(flags, gossip.bindPort),
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
   const store = openConfigMapStore(cluster, namespace, probeConfigMap, log)
   const detector = context.simulation
     ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
-    : detectorThread(context.logLevel)
+    : configureDetectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = createActorRef<SpeakerMessage>("/speaker")
   const querySpeaker = <Reply>(createRequest: (replyTo: ActorRef<Reply>) => SpeakerMessage, timeoutMs?: number) =>
     queryActor(system, speaker, createRequest, timeoutMs)
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
-  let synced = false
-  let configured = false
-  const status = async (query: StatusQuery = { services: "none" }) => {
-    const answer = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
-    synced ||= answer?.synced ?? false
-    configured ||= answer?.configuration.loaded ?? false
-    return answer
+  let isSynced = false
+  let isConfigured = false
+  const queryStatus = async (query: StatusQuery = { services: "none" }) => {
+    const reply = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
+    isSynced ||= reply?.synced ?? false
+    isConfigured ||= reply?.configuration.loaded ?? false
+    return reply
   }
-  const frrSessions = frr && awaitFrrSessions(systemClock)
-  const drainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
-  const probing = new ProbeEndpoint((service, probeNames, targets) =>
+  const frrReadiness = frr && createFrrReadiness(systemClock)
+  const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
+  const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
@@ -168,23 +168,23 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     return await runUntilStopped({
       context,
       system,
-      notReady: async () => {
-        const sessionsDue = frrSessions?.isReady() === false
-        const current = synced && configured && !sessionsDue ? undefined : await status()
-        if (!synced) return "waiting for the initial sync with the API server"
+      getNotReadyReason: async () => {
+        const isWaitingForSessions = frrReadiness?.isReady() === false
+        const current = isSynced && isConfigured && !isWaitingForSessions ? undefined : await queryStatus()
+        if (!isSynced) return "waiting for the initial sync with the API server"
         // An unready speaker stops a rolling update. Only the running speakers still have the last valid configuration.
-        if (!configured) return "the configuration is invalid, and this speaker has no earlier valid one"
-        if (sessionsDue && current === undefined) return "the state of the BGP sessions is not known yet"
-        return secret?.missing() ?? (current && frrSessions?.missing(current.sessions))
+        if (!isConfigured) return "the configuration is invalid, and this speaker has no earlier valid one"
+        if (isWaitingForSessions && current === undefined) return "the state of the BGP sessions is not known yet"
+        return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
       },
       metrics: () =>
         scrape(async (to) => {
           exportCommonMetrics(to, system, cluster)
-          context.ports.metrics(to)
-          probing.metrics(to)
-          await history.metrics(to)
-          const own = await querySpeaker<SpeakerMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
-          if (own) exportSpeakerMetrics(to, own)
+          context.ports.exportMetrics(to)
+          probeEndpoint.metrics(to)
+          await history.exportMetrics(to)
+          const metrics = await querySpeaker<SpeakerMetrics>((replyTo) => ({ kind: "metrics", replyTo }))
+          if (metrics) exportSpeakerMetrics(to, metrics)
           if (config.threads.gossip !== undefined) {
             exportGossipMetrics(
               to,
@@ -193,11 +193,14 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportRealtimeMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
+            Object.entries(stepDowns).map(([createThreadEntry, counter]) => [
+              [createThreadEntry],
+              readStepDowns(counter),
+            ]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(own ? listSpeakerWorkQueues(own) : []),
+            ...(metrics ? listSpeakerWorkQueues(metrics) : []),
             toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
             toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
@@ -208,31 +211,31 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
       guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
-          path === "/debug/status" ? jsonResponse((await status(statusQueryOf(query))) ?? null) : undefined,
+          path === "/debug/status" ? jsonResponse((await queryStatus(parseStatusQuery(query))) ?? null) : undefined,
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
           const routes = await querySpeaker<RoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
           return jsonResponse(routes ?? null)
         },
-        createDrainStatusHandler(drainStatus),
+        createDrainStatusHandler(queryDrainStatus),
         ({ path }) =>
           context.simulation && path === "/debug/probe"
             ? textResponse("a simulated network cannot be probed", 501)
             : undefined,
-        probing.handler,
+        probeEndpoint.handler,
         history.handler,
-        capturing,
+        captureHandler,
       ],
       socketHandlers: [
         createDrainHandler({
-          status: drainStatus,
+          status: queryDrainStatus,
           drain: (drained) => system.send(speaker, { kind: "drain", drained }),
         }),
       ],
       async beforeStop() {
         await querySpeaker<{ readonly kind: "shut-down" }>((replyTo) => ({ kind: "shutdown", replyTo }))
-        await history.stopping()
+        await history.recordShutdown()
       },
     })
   } finally {
@@ -250,7 +253,7 @@ const kubeletPort = 10_250
  * Returns the ports on which other nodes are probed. Routine probes use the health port: it listens only on loopback,
  * so the kernel refuses the connection and no program is disturbed.
  */
-const portsOf = (flags: FlagValues, gossipPort = 7946) => ({
+const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
   others: [gossipPort, kubeletPort],
 })
@@ -260,11 +263,11 @@ function parseConflictPolicy(text: string): "defend" | "cease" {
   throw new UserError(`--layer2-conflicts must be defend or cease, got ${JSON.stringify(text)}`)
 }
 
-const thread = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
+const createThreadEntry = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
   ({ kind: "module", url: getThreadModule(name), config }) as const
 
-const detectorThread = (logLevel: LogLevel) =>
-  thread(
+const configureDetectorThread = (logLevel: LogLevel) =>
+  createThreadEntry(
     "address-probe",
     omitUndefined<AddressProbeThreadConfig>({
       logLevel,
@@ -274,14 +277,20 @@ const detectorThread = (logLevel: LogLevel) =>
   )
 
 /** Returns the BGP and BFD threads. FRR runs BFD itself, so it needs no BFD thread. */
-function bgpThreads(frr: FrrHost | undefined, logLevel: LogLevel): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
+function configureBgpThreads(
+  frr: FrrHost | undefined,
+  logLevel: LogLevel,
+): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
   if (frr !== undefined) return { bgp: createFrrEntry(frr) }
   const bgp: BgpThreadConfig = { logLevel }
   const bfd: BfdThreadConfig = { logLevel, descriptors: createDescriptorTable(), stepDowns: stepDowns.bfd }
-  return { bgp: thread("bgp", bgp), bfd: thread("bfd", bfd) }
+  return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
 }
 
-function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
+function configureThreads(
+  flags: FlagValues,
+  logLevel: LogLevel,
+): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = readExcludedInterfaces()
   const packetLimit = flags.number("layer2-max-packets-per-second")
   if (packetLimit !== 0 && packetLimit < minPacketsPerSecond)
@@ -295,19 +304,19 @@ function threadsOf(flags: FlagValues, logLevel: LogLevel): Omit<SpeakerConfig["t
     excludeInterfaces,
     repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
     maxPacketsPerSecond: packetLimit || undefined,
-    promiscuousInterfaces: interfacesOf(flags, "layer2-promiscuous", "promiscuousInterfaces"),
-    allMulticastInterfaces: interfacesOf(flags, "layer2-allmulti", "allMulticastInterfaces"),
+    promiscuousInterfaces: readInterfacePattern(flags, "layer2-promiscuous", "promiscuousInterfaces"),
+    allMulticastInterfaces: readInterfacePattern(flags, "layer2-allmulti", "allMulticastInterfaces"),
   })
   const observer: ProbeThreadConfig = omitUndefined({
     logLevel,
     descriptors: createDescriptorTable(),
     excludeInterfaces,
   })
-  return { layer2: thread("layer2", layer2), observer: thread("probe", observer) }
+  return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }
 }
 
 /** Validates an interface pattern. An empty pattern matches nothing. */
-function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern): string {
+function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePattern): string {
   const pattern = flags.text(flag)
   const compiled = compileInterfacePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
@@ -315,7 +324,7 @@ function interfacesOf(flags: FlagValues, flag: string, field: InterfacePattern):
 }
 
 /** Builds the gossip thread's configuration from the flags. Returns undefined if gossip is disabled. */
-function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
+function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel): GossipThreadConfig | undefined {
   const bindAddress = flags.text("ml-bindaddr")
   if (bindAddress === "" || flags.text("ml-labels") === "") return undefined
   const port = flags.text("ml-bindport")
@@ -340,7 +349,7 @@ function gossipConfig(flags: FlagValues, nodeName: string, logLevel: LogLevel): 
   return config
 }
 
-const statusQueryOf = (query: URLSearchParams): StatusQuery =>
+const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
   omitUndefined({
     service: query.get("service") ?? undefined,
     services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),

@@ -30,9 +30,9 @@ export function readWebhookMode(flags: FlagValues): WebhookMode {
 }
 
 export interface WebhookServer {
-  readonly metrics: (to: MetricsExporter) => void
+  readonly exportMetrics: (to: MetricsExporter) => void
   /** Returns the metrics of the certificate rotator. */
-  readonly work: () => readonly WorkQueueMetrics[]
+  readonly listWorkQueues: () => readonly WorkQueueMetrics[]
   /** In a Pod, keeps serving until the webhook's Service has stopped sending requests here. Call it after SIGTERM. */
   readonly drain: () => Promise<void>
   readonly stop: () => Promise<void>
@@ -71,25 +71,29 @@ export function startWebhooks(
   const bgpType = process.env["METALLB_BGP_TYPE"]
   const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
   const handlers = createWebhooks({ cluster, namespace, mode: bgpMode, log })
-  const headOf = ({ method, path, header }: RequestHead) => ({ method, path, contentType: header("content-type") })
-  const measured = instrumentWebhooks(
-    (request) => handlers.handle({ ...headOf(request), body: request.body }),
-    (head) => handlers.refuseByHead(headOf(head)),
+  const toWebhookHead = ({ method, path, header }: RequestHead) => ({
+    method,
+    path,
+    contentType: header("content-type"),
+  })
+  const instrumented = instrumentWebhooks(
+    (request) => handlers.handle({ ...toWebhookHead(request), body: request.body }),
+    (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
-  const use = webhookPort(context, measured)
+  const use = createWebhookPort(context, instrumented)
   const rotation = flags.boolean("disable-cert-rotation")
     ? undefined
     : startRotation(cluster, flags, namespace, use, log)
   const certificates = rotation ?? watchCertificateFiles(flags.text("cert-dir"), undefined, use, log)
   return {
-    metrics(to) {
-      measured.metrics(to)
+    exportMetrics(to) {
+      instrumented.exportMetrics(to)
       exportWebhookOutcomeMetrics(
         to,
         handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
     },
-    work: () => (rotation ? [toWorkQueueMetrics("cert-rotator", rotation.counts())] : []),
+    listWorkQueues: () => (rotation ? [toWorkQueueMetrics("cert-rotator", rotation.counts())] : []),
     drain: () => setTimeout(process.env["KUBERNETES_SERVICE_HOST"] === undefined ? 0 : drainMs),
     stop: () => certificates.stop(),
   }
@@ -108,7 +112,7 @@ function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, u
 }
 
 /** Returns a function that opens the port with the first certificate, and installs later ones. */
-function webhookPort(
+function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,
 ): (pair: KeyPair) => void {

@@ -22,7 +22,7 @@ export function toCrdTemplate(yaml: string): string {
   document.setIn(["metadata", "annotations", "helm.sh/resource-policy"], "keep")
   if (document.hasIn(["spec", "conversion", "webhook"]))
     document.setIn(["spec", "conversion", "webhook", "clientConfig", "service", "namespace"], "⟨namespace⟩")
-  return `${header}${when(".Values.crds.enabled", print(document))}`
+  return `${header}${wrapInCondition(".Values.crds.enabled", print(document))}`
 }
 
 /** Generates the RBAC template from `deploy/rbac.yaml`, without the ServiceAccounts, which users can name. */
@@ -33,9 +33,9 @@ export function toRolesTemplate(yaml: string): string {
     renameRole(document)
     label(document)
     // The speaker's roles are rendered only if the speaker is enabled.
-    return name.endsWith("speaker") ? when(".Values.speaker.enabled", print(document)) : print(document)
+    return name.endsWith("speaker") ? wrapInCondition(".Values.speaker.enabled", print(document)) : print(document)
   })
-  return `${header}${when(".Values.rbac.create", texts.join(""))}`
+  return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
 /** Renders the rights for `fence` only with that setting, and the admission policy wherever the cluster supports it. */
@@ -48,9 +48,9 @@ export function toFenceRbacTemplate(yaml: string): string {
     const condition = String(document.get("kind")).startsWith("ValidatingAdmissionPolicy")
       ? '.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"'
       : 'eq .Values.controller.deadNodes "fence"'
-    return when(condition, print(document))
+    return wrapInCondition(condition, print(document))
   })
-  return `${header}${when(".Values.rbac.create", texts.join(""))}`
+  return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
 /** Generates the webhook template. It is rendered only if a controller serves webhooks, or every pool would be rejected. */
@@ -68,28 +68,28 @@ export function toWebhooksTemplate(yaml: string): string {
       document.setIn(["spec", "selector"], document.createNode({ "⟨selector⟩": 0 }))
     return print(document)
   })
-  const answered = 'and .Values.controller.enabled (ne .Values.controller.webhookMode "disabled")'
-  return `${header}${when(answered, texts.join(""))}`
+  const condition = 'and .Values.controller.enabled (ne .Values.controller.webhookMode "disabled")'
+  return `${header}${wrapInCondition(condition, texts.join(""))}`
 }
 
 export function toExcludeInterfacesTemplate(yaml: string): string {
   const document = parseDocument(yaml)
   label(document)
-  return `${header}${when("and .Values.speaker.enabled .Values.speaker.excludeInterfaces.enabled", print(document))}`
+  return `${header}${wrapInCondition("and .Values.speaker.enabled .Values.speaker.excludeInterfaces.enabled", print(document))}`
 }
 
-const when = (condition: string, text: string) => `{{- if ${condition} }}\n${text}{{- end }}\n`
+const wrapInCondition = (condition: string, text: string) => `{{- if ${condition} }}\n${text}{{- end }}\n`
 
 /** Prefixes the names of roles and bindings with the release's full name. */
 function renameRole(document: Document): void {
-  const renamed = (name: string) =>
+  const addPrefix = (name: string) =>
     name.startsWith(`${namespace}:`) ? name.replace(namespace, "⟨full⟩") : `⟨full⟩-${name}`
   for (const path of [
     ["metadata", "name"],
     ["roleRef", "name"],
   ]) {
     const name = document.getIn(path)
-    if (typeof name === "string") document.setIn(path, renamed(name))
+    if (typeof name === "string") document.setIn(path, addPrefix(name))
   }
   const subjects = document.get("subjects")
   for (const subject of isSeq(subjects) ? subjects.items : []) {

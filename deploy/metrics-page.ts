@@ -27,7 +27,7 @@ function exportShared(to: MetricsExporter): void {
   exportCommonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
   for (const exportTo of [exportClientMetrics, exportEventMetrics, exportHistoryMetrics, exportWorkQueueMetrics])
     exportTo(to, stub)
-  new HttpPorts(stub).metrics(to)
+  new HttpPorts(stub).exportMetrics(to)
 }
 
 function exportController(to: MetricsExporter): void {
@@ -38,7 +38,7 @@ function exportController(to: MetricsExporter): void {
     exportWebhookOutcomeMetrics,
   ])
     exportTo(to, stub)
-  instrumentWebhooks(stub, stub).metrics(to)
+  instrumentWebhooks(stub, stub).exportMetrics(to)
 }
 
 function exportSpeaker(to: MetricsExporter): void {

@@ -14,10 +14,10 @@ export function renderValuesPage(valuesYaml: string): string {
   const single: string[] = []
   for (const [name, value] of Object.entries(values)) {
     const node = properties[name] ?? {}
-    if (!isGroup(value, node)) single.push(...rowsOf(name, value, node))
+    if (!isGroup(value, node)) single.push(...formatRows(name, value, node))
     else {
       const rows = Object.entries(value).flatMap(([key, inner]) =>
-        rowsOf(`${name}.${key}`, inner, node.properties?.[key] ?? {}),
+        formatRows(`${name}.${key}`, inner, node.properties?.[key] ?? {}),
       )
       const description = node.description === undefined ? "" : `${node.description}\n\n`
       sections.push(`## ${name}\n\n${description}${header}${rows.join("")}`)
@@ -36,14 +36,14 @@ const header = "| key | default | meaning |\n|---|---|---|\n"
 const isGroup = (value: unknown, { properties }: Node): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && properties !== undefined && Object.keys(value).length > 0
 
-function rowsOf(path: string, value: unknown, node: Node): string[] {
+function formatRows(path: string, value: unknown, node: Node): string[] {
   const { description = "" } = node
-  if (!isGroup(value, node)) return [row(path, `\`${JSON.stringify(value)}\``, description)]
-  const inner = Object.entries(value).flatMap(([key, each]) =>
-    rowsOf(`${path}.${key}`, each, node.properties?.[key] ?? {}),
+  if (!isGroup(value, node)) return [formatRow(path, `\`${JSON.stringify(value)}\``, description)]
+  const inner = Object.entries(value).flatMap(([key, child]) =>
+    formatRows(`${path}.${key}`, child, node.properties?.[key] ?? {}),
   )
-  return description === "" ? inner : [row(path, "", description), ...inner]
+  return description === "" ? inner : [formatRow(path, "", description), ...inner]
 }
 
-const row = (path: string, value: string, description: string): string =>
+const formatRow = (path: string, value: string, description: string): string =>
   `| \`${path}\` | ${value.replaceAll("|", "\\|")} | ${description.replaceAll("|", "\\|")} |\n`

@@ -13,7 +13,7 @@ type Schema = Readonly<Record<string, unknown>>
 export function buildValuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
   if (!isMap(root)) throw new Error("values.yaml is not a map")
-  const { properties } = objectSchema(root, [], { global: anything })
+  const { properties } = buildObjectSchema(root, [], { global: anything })
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
     title: "Values of the chart",
@@ -39,12 +39,12 @@ const collection = (type: "array" | "object"): Schema => ({
 })
 const anything: Schema = {}
 const text = nullable("string")
-const whole: Schema = { ...nullable("integer"), minimum: 0 }
+const wholeNumber: Schema = { ...nullable("integer"), minimum: 0 }
 const port: Schema = { ...nullable("integer"), minimum: 1, maximum: 65_535 }
 const oneOf = (...values: string[]): Schema => ({ enum: [...values, null] })
 
 /** Converts a CRD schema to a JSON schema that rejects unknown fields, which the API server would silently drop. */
-function strictSchema({
+function toStrictSchema({
   type,
   properties,
   items,
@@ -60,21 +60,21 @@ function strictSchema({
     minimum,
     maximum,
     enum: choices,
-    items: items && strictSchema(items),
+    items: items && toStrictSchema(items),
     properties:
-      properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, strictSchema(inner)])),
-    additionalProperties: additionalProperties ? strictSchema(additionalProperties) : properties && false,
+      properties && Object.fromEntries(Object.entries(properties).map(([key, inner]) => [key, toStrictSchema(inner)])),
+    additionalProperties: additionalProperties ? toStrictSchema(additionalProperties) : properties && false,
   })
 }
 
-function resourceList(spec: CrdSchema): Schema {
+function buildResourceListSchema(spec: CrdSchema): Schema {
   const textMap = { type: "object", additionalProperties: { type: "string" } }
   const name = { type: "string", maxLength: 253, pattern: "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$" }
   return {
     ...nullable("array"),
     items: {
       type: "object",
-      properties: { name, labels: textMap, annotations: textMap, spec: strictSchema(spec) },
+      properties: { name, labels: textMap, annotations: textMap, spec: toStrictSchema(spec) },
       required: spec.required?.length ? ["name", "spec"] : ["name"],
       additionalProperties: false,
     },
@@ -87,12 +87,12 @@ const constraints: Readonly<Record<string, Schema>> = {
     ...nullable("array"),
     items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
   },
-  ipAddressPools: resourceList(specSchemas.IPAddressPool),
-  l2Advertisements: resourceList(specSchemas.L2Advertisement),
-  bgpAdvertisements: resourceList(specSchemas.BGPAdvertisement),
-  bgpPeers: resourceList(specSchemas.BGPPeer),
-  bfdProfiles: resourceList(specSchemas.BFDProfile),
-  communities: resourceList(specSchemas.Community),
+  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool),
+  l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
+  bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
+  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer),
+  bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
+  communities: buildResourceListSchema(specSchemas.Community),
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),
@@ -142,39 +142,43 @@ const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>
   "speaker.readinessProbe": { port },
 }
 
-function objectSchema(map: YAMLMap, path: readonly string[], besides: Readonly<Record<string, Schema>> = {}) {
+function buildObjectSchema(
+  map: YAMLMap,
+  path: readonly string[],
+  extraProperties: Readonly<Record<string, Schema>> = {},
+) {
   const properties: Record<string, Schema> = {}
   for (const [at, pair] of map.items.entries()) {
     const name = String(pair.key)
-    const description = commentOn(map, at)
+    const description = getKeyComment(map, at)
     properties[name] = omitUndefined({
       description: description || undefined,
-      ...schemaOf(pair.value, [...path, name]),
+      ...inferSchema(pair.value, [...path, name]),
     })
   }
-  return { type: "object", properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...besides } }
+  return { type: "object", properties: { ...properties, ...metallbOnlyKeys[path.join(".")], ...extraProperties } }
 }
 
-function schemaOf(value: unknown, path: readonly string[]): Schema {
+function inferSchema(value: unknown, path: readonly string[]): Schema {
   const name = path.at(-1) ?? ""
   const narrow = constraints[path.slice(-2).join(".")] ?? constraints[name]
   if (narrow) return narrow
   if (isMap(value))
-    return value.items.length === 0 || passthroughKeys.has(name) ? collection("object") : objectSchema(value, path)
+    return value.items.length === 0 || passthroughKeys.has(name) ? collection("object") : buildObjectSchema(value, path)
   if (isSeq(value)) return collection("array")
   if (!isScalar(value)) throw new Error(`values.yaml: ${path.join(".")} has no default`)
   if (typeof value.value === "boolean") return nullable("boolean")
-  return typeof value.value === "number" ? whole : text
+  return typeof value.value === "number" ? wholeNumber : text
 }
 
 /** Returns the comment of the key at this index, as one line. */
-function commentOn(map: YAMLMap, at: number): string {
+function getKeyComment(map: YAMLMap, at: number): string {
   const key = map.items[at]?.key
   // The parser attaches the first key's comment to the map.
   const lines = (at === 0 ? map.commentBefore : undefined) ?? (isScalar(key) ? key.commentBefore : undefined) ?? ""
   // Of the YAML comment above a key, only the last paragraph describes the key.
-  const own = lines.split("\n\n").at(-1) ?? ""
-  return own
+  const paragraph = lines.split("\n\n").at(-1) ?? ""
+  return paragraph
     .split("\n")
     .map((line) => line.trim())
     .join(" ")

@@ -38,17 +38,17 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
 
 /** Creates an `AdminClient` for the kubeconfig at this path. */
 export function createAdminClient(kubeconfig: string): AdminClient {
-  const output = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
-    const ran = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
-    if (ran.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${ran.error.trim()}`)
-    return ran.out
+  const run = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
+    const result = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
+    if (result.code !== 0) throw new UserError(`${command.split("/").at(-1)} ${args.join(" ")}: ${result.error.trim()}`)
+    return result.out
   }
-  const kubectl: AdminClient["kubectl"] = (args, options) => output("kubectl", args, options)
+  const kubectl: AdminClient["kubectl"] = (args, options) => run("kubectl", args, options)
   return {
     kubectl,
     async helm(args, options) {
       try {
-        return await output(await getProgramPath("helm"), args, options)
+        return await run(await getProgramPath("helm"), args, options)
       } catch (error) {
         const namespace = args[args.indexOf("--namespace") + 1]
         if (!(error instanceof UserError) || !args.includes("--wait") || namespace === undefined) throw error

@@ -27,7 +27,7 @@ export interface DevCluster extends AdminClient {
   /** Runs a program inside a node, as a shell on that machine would. */
   inNode(node: string, command: string, args: readonly string[]): Promise<RunResult>
   /** Returns the programs of the control plane that run on a host. */
-  controlPlaneOn(host: string): readonly Program[]
+  listControlPlanePrograms(host: string): readonly Program[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
   /** Boots the node with empty disks. Only etcd keeps its data. */
@@ -55,9 +55,9 @@ export interface DevClusterOptions {
  */
 export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
-  const unless = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
+  const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
   if (!areProgramsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
-  const programs = path.dirname(await unless(getProgramPath("kubelet")))
+  const programs = path.dirname(await awaitUnlessStopped(getProgramPath("kubelet")))
   const layout = createClusterLayout(name, nodes)
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
@@ -83,29 +83,31 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     processes.start(defineRouterProgram(layout))
 
     const images = `${layout.directory}/images`
-    await unless(writeImages(images, { frr: options.frr === true }))
+    await awaitUnlessStopped(writeImages(images, { frr: options.frr === true }))
     onProgress("built the Troupe and pause images")
     const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)
     const admin = createAdminClient(kubeconfig)
-    await unless(pollUntil("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500))
+    await awaitUnlessStopped(
+      pollUntil("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500),
+    )
     onProgress("the API server answers")
     controlPlane.startControllers()
     await admin.apply([kubeProxyRoleBinding])
     for (const host of layout.nodes) controlPlane.writeNodeKubeconfigs(host)
 
-    const nodeReady = (host: string): Promise<unknown> =>
+    const waitForNodeReady = (host: string): Promise<unknown> =>
       pollUntil(
         `${host} to be Ready`,
         180_000,
         () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
       )
-    const leaseRenewTime = (host: string): Promise<string> =>
+    const readLeaseRenewTime = (host: string): Promise<string> =>
       admin.kubectl(["--namespace=kube-node-lease", "get", "lease", host, "--output=jsonpath={.spec.renewTime}"])
-    for (const { name: host } of layout.nodes) await unless(nodeReady(host))
+    for (const { name: host } of layout.nodes) await awaitUnlessStopped(waitForNodeReady(host))
     onProgress(`${nodes} nodes are Ready`)
     return {
       layout,
@@ -120,10 +122,10 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
           timeoutMs: 60_000,
         })
       },
-      controlPlaneOn: (host) => controlPlane.programsOn(host),
+      listControlPlanePrograms: (host) => controlPlane.listPrograms(host),
       async powerOff(host) {
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "down"])
-        const names = [host, ...controlPlane.programsOn(host).map(({ name }) => name)]
+        const names = [host, ...controlPlane.listPrograms(host).map(({ name }) => name)]
         await Promise.all(names.map((name) => processes.kill(name)))
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
@@ -135,12 +137,12 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         const hosts = layout.nodes.filter(({ name }) => name === host)
         if (stacked) await Promise.all(hosts.map(resetNetworkState))
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
-        for (const one of controlPlane.programsOn(host)) processes.start(one)
+        for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)
         // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.
-        const hasRenewed = async () => Date.parse(await leaseRenewTime(host).catch(() => "")) > bootedMs
+        const hasRenewed = async () => Date.parse(await readLeaseRenewTime(host).catch(() => "")) > bootedMs
         await pollUntil(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
-        await nodeReady(host)
+        await waitForNodeReady(host)
       },
       stop,
     }

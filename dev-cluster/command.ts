@@ -24,7 +24,7 @@ interface Options {
 }
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
-async function clusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
+async function runClusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
   if (!isLabName(name)) throw new UserError(`--name ${name}: use lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
   if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
@@ -88,13 +88,13 @@ async function runInteractively(
       stopped.signal,
       provision(cluster, report).then(() => addClusterService(cluster, "web")),
     )
-    console.log(hints(cluster, web))
+    console.log(formatHints(cluster, web))
     if (process.stdin.isTTY) {
       listenToKeys({ o: () => powerOff(cluster, web.ipv4), ...boots }, report, () => stopped.abort())
     }
   } else {
     await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-    console.log(await hintsToInstall(cluster))
+    console.log(await formatInstallHints(cluster))
     if (process.stdin.isTTY) listenToKeys(boots, report, () => stopped.abort())
   }
   await new Promise<void>((resolve) => stopped.signal.addEventListener("abort", () => resolve()))
@@ -108,8 +108,8 @@ type Keys = Readonly<Record<string, () => Promise<string | undefined>>>
 /** Runs the action of each pressed key, one after the other. q and Ctrl-C quit. */
 function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => void): void {
   let last: Promise<unknown> = Promise.resolve()
-  const reportResult = (doing: Promise<string | undefined>): Promise<void> =>
-    doing
+  const reportResult = (action: Promise<string | undefined>): Promise<void> =>
+    action
       .catch((error: unknown) => (error instanceof UserError ? error.message : Promise.reject(error)))
       .then(
         (line) => (line === undefined ? undefined : report(line)),
@@ -138,7 +138,7 @@ async function boot(cluster: DevCluster): Promise<string> {
   return poweredOff.length === 0 ? "all nodes are running" : `${poweredOff.join(", ")} is Ready again`
 }
 
-function hints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualStackAddresses): string {
+function formatHints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualStackAddresses): string {
   const client = `ip netns exec ${layout.client.namespace}`
   return `
 export KUBECONFIG=${kubeconfig}
@@ -156,7 +156,7 @@ keys  o  power off the node that announces ${ipv4}
 `
 }
 
-async function hintsToInstall({ layout, kubeconfig }: DevCluster): Promise<string> {
+async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
 export PATH=$PATH:${path.dirname(await getProgramPath("helm"))}
@@ -181,7 +181,7 @@ const commandLine = new Command("npm run cluster --")
 
 let code = 1
 try {
-  code = await clusterCommand(commandLine.parse().opts<Options>())
+  code = await runClusterCommand(commandLine.parse().opts<Options>())
 } catch (error) {
   if (!(error instanceof UserError)) throw error
   process.stderr.write(`cluster: ${error.message}\n`)

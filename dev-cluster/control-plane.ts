@@ -11,13 +11,13 @@ import { apiPort, buildEtcdArguments, routeApiTraffic, writeSharedCertificate } 
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
 const schedulerUser = "system:kube-scheduler"
-const nodeUser = (node: NodeHost): string => `system:node:${node.name}`
+const getNodeUser = (node: NodeHost): string => `system:node:${node.name}`
 
 export interface ControlPlane {
   /** Where the API server listens, as seen from the hosts of the cluster. */
   readonly server: { readonly host: string; readonly port: number }
   /** Returns the control plane's programs on a host. In a stacked cluster they are named like `node-1-etcd`. */
-  programsOn(host: string): readonly Program[]
+  listPrograms(host: string): readonly Program[]
   /** Writes a node's kubeconfigs, which starts its kubelet and kube-proxy. */
   writeNodeKubeconfigs(node: NodeHost): void
   /** Starts kube-controller-manager and kube-scheduler. Call it when the API server is ready. */
@@ -42,14 +42,14 @@ export async function startControlPlane(
   const tokens = writeCredentials(directory, [
     adminUser,
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
-    ...cluster.nodes.map((node) => ({ name: nodeUser(node), group: "system:nodes" })),
+    ...cluster.nodes.map((node) => ({ name: getNodeUser(node), group: "system:nodes" })),
   ])
-  const kubeconfig = (file: string, user: string, server = `https://${address}:${apiPort}`): string => {
+  const writeUserKubeconfig = (file: string, user: string, server = `https://${address}:${apiPort}`): string => {
     writeKubeconfig(file, server, authority, tokens.get(user) ?? "")
     return `--kubeconfig=${file}`
   }
   // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
-  kubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
+  writeUserKubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
     await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
@@ -58,7 +58,7 @@ export async function startControlPlane(
   }
 
   const binaries = path.dirname(await getProgramPath("kube-apiserver"))
-  const programOn = (host: Host, name: string, args: readonly string[]): Program => {
+  const defineProgram = (host: Host, name: string, args: readonly string[]): Program => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
     const command = withParentDeathSignal("unshare", [
@@ -68,13 +68,13 @@ export async function startControlPlane(
     ])
     return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
-  const servers = (host: Host) => [
-    programOn(host, "etcd", [
+  const defineServers = (host: Host) => [
+    defineProgram(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
       "--unsafe-no-fsync",
       ...(isStacked ? buildEtcdArguments(host, hosts) : []),
     ]),
-    programOn(host, "kube-apiserver", [
+    defineProgram(host, "kube-apiserver", [
       "--etcd-servers=http://127.0.0.1:2379",
       "--bind-address=0.0.0.0",
       `--advertise-address=${host.address}`,
@@ -89,29 +89,31 @@ export async function startControlPlane(
     ]),
   ]
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
-  const asManager = kubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
-  const asScheduler = kubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
-  const controllers = (host: Host) => [
-    programOn(host, "kube-controller-manager", [
+  const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
+  const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
+  const defineControllers = (host: Host) => [
+    defineProgram(host, "kube-controller-manager", [
       asManager,
       "--use-service-account-credentials",
       `--service-account-private-key-file=${directory}/service-account.key`,
       `--root-ca-file=${authority}`,
       ...commonArguments,
     ]),
-    programOn(host, "kube-scheduler", [asScheduler, ...commonArguments]),
+    defineProgram(host, "kube-scheduler", [asScheduler, ...commonArguments]),
   ]
-  for (const server of hosts.flatMap(servers)) processes.start(server)
+  for (const server of hosts.flatMap(defineServers)) processes.start(server)
   return {
     server: { host: address, port: apiPort },
-    programsOn: (name) =>
-      hosts.filter((host) => host.name === name).flatMap((host) => [...servers(host), ...controllers(host)]),
+    listPrograms: (name) =>
+      hosts
+        .filter((host) => host.name === name)
+        .flatMap((host) => [...defineServers(host), ...defineControllers(host)]),
     writeNodeKubeconfigs(node) {
-      kubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser)
-      kubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, nodeUser(node))
+      writeUserKubeconfig(`${cluster.directory}/${node.name}/kube-proxy.kubeconfig`, proxyUser)
+      writeUserKubeconfig(`${cluster.directory}/${node.name}/kubeconfig`, getNodeUser(node))
     },
     startControllers() {
-      for (const controller of hosts.flatMap(controllers)) processes.start(controller)
+      for (const controller of hosts.flatMap(defineControllers)) processes.start(controller)
     },
   }
 }

@@ -25,8 +25,8 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
     await step(`the router has ${prefix} from`, () => actions.waitForRoute(cluster, prefix, nodes))
     await step(`curl ${ip} from the client, by the router's routes`, () => actions.waitForHttpResponse(cluster, ip))
   }
-  await rollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
-  await powerCut(cluster, step, web.ipv4)
+  await runRollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
+  await runPowerLoss(cluster, step, web.ipv4)
 }
 
 /**
@@ -43,7 +43,7 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
   })
 }
 
-async function rollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
+async function runRollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
   try {
     await step("requests during a rolling restart of the speakers", async () => {
@@ -62,7 +62,7 @@ function assertNoFailures(client: PollingClient): string {
   return client.summary()
 }
 
-async function powerCut(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
+async function runPowerLoss(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
   const leader = await step(`ARP responder for ${ip}`, () => actions.waitForArpReply(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)

@@ -25,11 +25,11 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
   const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]
   const options = ["--dereference", "--mtime=@0", "--exclude=__pycache__", "--exclude=config-*", "--directory=/"]
-  const tar = execFileSync("tar", ["--create", ...options, ...files.map((one) => one.slice(1))], {
+  const tar = execFileSync("tar", ["--create", ...options, ...files.map((entry) => entry.slice(1))], {
     maxBuffer: 512 * 1024 * 1024,
   })
-  const script = (path: string, text: string) => ({ path, executable: true, content: Buffer.from(text) })
-  const shell = (path: string) => ({ path, executable: true, content: fs.readFileSync(`/${path}`) })
+  const script = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
+  const shell = (path: string) => ({ path, isExecutable: true, content: fs.readFileSync(`/${path}`) })
   const start = await buildLayerTar([
     shell("bin/sh"),
     shell("bin/bash"),

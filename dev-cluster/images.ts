@@ -16,7 +16,7 @@ export async function writeImages(directory: string, { frr }: { readonly frr: bo
   if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
   await buildImage(`${directory}/troupe.tar`, [platform])
   if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
-  const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), executable: true }
+  const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), isExecutable: true }
   await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {
       platform,

@@ -17,7 +17,7 @@ export const getCgroupPath = (cluster: ClusterLayout, node: string): string => `
 export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
-  fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(podNetwork(host), null, 2))
+  fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(buildCniConfig(host), null, 2))
   const environment = {
     NAME: host.name,
     ADDRESSES: `${host.address},${host.address6}`,
@@ -32,7 +32,7 @@ export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, progra
 }
 
 /** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */
-const podNetwork = ({ podCidrs }: NodeHost) => ({
+const buildCniConfig = ({ podCidrs }: NodeHost) => ({
   cniVersion: "0.4.0",
   name: "pods",
   plugins: [
@@ -64,12 +64,12 @@ export function findInitProcess(pid: number | undefined): number | undefined {
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
 export function removeCgroups(cluster: ClusterLayout): void {
-  const own = getCgroupPath(cluster, "node-")
-  const search = (directory: string, inside: boolean): void => {
+  const prefix = getCgroupPath(cluster, "node-")
+  const search = (directory: string, isNodeCgroup: boolean): void => {
     for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
-      if (entry.isDirectory()) search(path.join(directory, entry.name), inside || entry.name.startsWith(own))
+      if (entry.isDirectory()) search(path.join(directory, entry.name), isNodeCgroup || entry.name.startsWith(prefix))
     }
-    if (inside) fs.rmdirSync(directory)
+    if (isNodeCgroup) fs.rmdirSync(directory)
   }
   if (fs.existsSync("/sys/fs/cgroup")) search("/sys/fs/cgroup", false)
 }

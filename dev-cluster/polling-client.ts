@@ -49,8 +49,8 @@ export function startPollingClient(namespace: string, ip: string): PollingClient
     results,
     failed,
     summary() {
-      const twice = results.filter(({ firstError }) => firstError !== undefined).length
-      return `${results.length} requests to ${ip}, ${failed().length} failed${twice > 0 ? `, ${twice} retried` : ""}`
+      const retried = results.filter(({ firstError }) => firstError !== undefined).length
+      return `${results.length} requests to ${ip}, ${failed().length} failed${retried > 0 ? `, ${retried} retried` : ""}`
     },
     stop: () => killAndWait(child),
   }

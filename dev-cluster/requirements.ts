@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { isInstalled } from "../lab/run.ts"
-import { missingProgramsReason } from "./programs/build.ts"
+import { findMissingBuildPrerequisite } from "./programs/build.ts"
 
 /** The Debian package of each required program or file. */
 const packages = {
@@ -31,5 +31,5 @@ export async function findMissingRequirements(
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
-  return missingProgramsReason()
+  return findMissingBuildPrerequisite()
 }

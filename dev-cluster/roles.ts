@@ -32,30 +32,31 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  */
 export function readGrantedRules(): readonly GrantedRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
-  const key = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
-  const roles = new Map(objects.map((object) => [key(object["kind"], nameOf(object), namespaceOf(object)), object]))
+  const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
+  const roles = new Map(objects.map((object) => [toKey(object["kind"], getName(object), getNamespace(object)), object]))
   return objects
     .filter(({ kind }) => kind === "ClusterRoleBinding" || kind === "RoleBinding")
     .flatMap((binding) => {
       const { kind, name } = getObjectAt(binding, "roleRef")
-      const role = roles.get(key(kind, name, kind === "Role" ? namespaceOf(binding) : ""))
-      if (role === undefined) throw new Error(`${nameOf(binding)} binds a role that is not in the file`)
+      const role = roles.get(toKey(kind, name, kind === "Role" ? getNamespace(binding) : ""))
+      if (role === undefined) throw new Error(`${getName(binding)} binds a role that is not in the file`)
       return asArray(role["rules"]).map((rule) => ({
-        role: nameOf(role),
+        role: getName(role),
         accounts: asArray(binding["subjects"]).map((subject) => asString(getObjectAt(subject)["name"])),
-        namespace: namespaceOf(binding) || undefined,
+        namespace: getNamespace(binding) || undefined,
         rule: getObjectAt(rule),
       }))
     })
 }
 
-const nameOf = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["name"])
-const namespaceOf = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
+const getName = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["name"])
+const getNamespace = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
 /** Returns true if the rule authorizes the call. */
 export function isCallAllowed({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
   const names = asStringArray(rule["resourceNames"])
-  const has = (field: string, wanted: string) => asStringArray(rule[field]).some((one) => one === "*" || one === wanted)
+  const has = (field: string, wanted: string) =>
+    asStringArray(rule[field]).some((value) => value === "*" || value === wanted)
   return (
     accounts.includes(call.account) &&
     (namespace === undefined || namespace === call.namespace) &&

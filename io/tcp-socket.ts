@@ -75,13 +75,13 @@ function hostOf({ address, device, unnumbered }: TcpTarget): SyscallResult<strin
 export const tcpWithOptions = {
   prepare: prepareTcp,
   prepareListener: listenTcpWithOptions,
-  tcpMd5: true,
+  supportsTcpMd5: true,
   /** True if the kernel supports TCP-AO. */
-  get tcpAo() {
+  get supportsTcpAo() {
     return kernelHasAuthentication()
   },
-  tcpRouting: true,
-  tcpListening: true,
+  supportsTcpRouting: true,
+  supportsTcpListening: true,
   interfaceIndex,
 } as const
 

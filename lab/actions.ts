@@ -13,7 +13,7 @@ import { pollUntil } from "./wait.ts"
 /** The network of a lab or a development cluster. */
 export type LabSegment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const clientOf = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
+const getClient = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
 export async function applyConfiguration(lab: Lab): Promise<void> {
@@ -39,14 +39,14 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
 /** Creates a Service and waits for its address. */
 export async function addService(lab: Lab, name: string, pool?: string): Promise<string> {
   await lab.kube.apply(buildService(name, pool))
-  return pollUntil(`an address for Service ${name}`, 30_000, () => waitForAddress(lab, name))
+  return pollUntil(`an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
 export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
   await lab.kube.apply(buildService(name, pool, true))
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
-    const [ipv4, ipv6] = await addressesOf(lab, name)
+    const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })
 }
@@ -57,19 +57,19 @@ export interface DualStackAddresses {
 }
 
 /** Returns the first address of a Service in the default namespace, or undefined if it has none. */
-export const waitForAddress = async (lab: Lab, name: string): Promise<string | undefined> =>
-  (await addressesOf(lab, name))[0]
+export const readServiceAddress = async (lab: Lab, name: string): Promise<string | undefined> =>
+  (await readServiceAddresses(lab, name))[0]
 
-async function addressesOf(lab: Lab, name: string): Promise<readonly string[]> {
+async function readServiceAddresses(lab: Lab, name: string): Promise<readonly string[]> {
   const services = await lab.kube.list("/api/v1/namespaces/default/services")
-  const found = services.find((one) => one.metadata.name === name)
+  const found = services.find((candidate) => candidate.metadata.name === name)
   return found === undefined ? [] : getServiceIps(found)
 }
 
 /** Waits until the client's request succeeds, and returns the response. */
 export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`an answer from ${ip}`, limitMs, async () => {
-    const fetched = await clientOf(lab).request(ip, 0.5)
+    const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
   })
 }
@@ -85,9 +85,9 @@ export function waitForArpReply(
     `${expected} to answer ${ip.includes(":") ? "NDP" : "ARP"} for ${ip}`,
     options.limitMs ?? 30_000,
     async () => {
-      await clientOf(lab).forgetMac(ip)
-      const fetched = await clientOf(lab).request(ip, 0.35)
-      const mac = fetched.ok ? await clientOf(lab).learnedMac(ip) : undefined
+      await getClient(lab).forgetMac(ip)
+      const fetched = await getClient(lab).request(ip, 0.35)
+      const mac = fetched.ok ? await getClient(lab).getLearnedMac(ip) : undefined
       const node = mac === undefined ? undefined : lab.macs.get(mac)
       return node === options.not ? undefined : node
     },
@@ -109,22 +109,22 @@ export function waitForRoute(
   nodes: readonly string[],
   limitMs = 30_000,
 ): Promise<string> {
-  const wanted = hopsOf(lab, prefix, nodes)
+  const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
-    const route = (await readRouterRoutes(lab.layout)).find((one) => one.prefix === prefix)
+    const route = (await readRouterRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
     return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
   })
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
 export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
-  const wanted = hopsOf(lab, prefix, nodes)
+  const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
     (await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
   )
 }
 
-function hopsOf(lab: LabSegment, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: LabSegment, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

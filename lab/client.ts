@@ -12,7 +12,7 @@ export interface ClientResponse {
 export interface LabClient {
   request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
-  learnedMac(ip: string): Promise<string | undefined>
+  getLearnedMac(ip: string): Promise<string | undefined>
   /** Deletes the entry, so that the next request starts with ARP or NDP. */
   forgetMac(ip: string): Promise<void>
 }
@@ -20,7 +20,7 @@ export interface LabClient {
 /** Returns the client that runs curl in a network namespace. */
 export const createNamespaceClient = (lab: LabLayout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
-  async learnedMac(ip) {
+  async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
     return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
   },
@@ -32,7 +32,7 @@ export const createNamespaceClient = (lab: LabLayout): LabClient => ({
 /** Runs curl in the client's network namespace. */
 export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
   const startMs = performance.now()
-  const ran = await runProgram("ip", [
+  const result = await runProgram("ip", [
     "netns",
     "exec",
     lab.client.namespace,
@@ -44,5 +44,9 @@ export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Prom
     String(timeoutSeconds),
     `http://${ip.includes(":") ? `[${ip}]` : ip}/`,
   ])
-  return { ok: ran.code === 0, text: (ran.code === 0 ? ran.out : ran.error).trim(), ms: performance.now() - startMs }
+  return {
+    ok: result.code === 0,
+    text: (result.code === 0 ? result.out : result.error).trim(),
+    ms: performance.now() - startMs,
+  }
 }

@@ -60,7 +60,7 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
       return await runUnattendedScenario(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
-    return await withPage(lab, (page) => {
+    return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
         reporter = listener
@@ -87,7 +87,7 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
 }
 
 /** Serves the web page while `use` runs. `use` receives a line with the URL or the error. */
-async function withPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
+async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
   const options = {
     lab: lab.layout.name,
@@ -125,13 +125,13 @@ export async function runUnattendedScenario(
     if (!(error instanceof UserError)) throw error
     report(`FAILED: ${error.message}`)
     await setTimeout(100)
-    for (const line of await lastLogLines(directory)) console.log(line)
+    for (const line of await readLastLogLines(directory)) console.log(line)
     return 1
   }
 }
 
 /** Reads the end of each log before the lab's directory is removed. */
-async function lastLogLines(directory: string): Promise<string[]> {
+async function readLastLogLines(directory: string): Promise<string[]> {
   const { out } = await runProgram("sh", ["-c", 'cd "$0" && tail -n 15 *.log', directory])
   return out.trim().split("\n")
 }

@@ -37,14 +37,14 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   })
   await step("gossip has converged", () => actions.waitForSpeakersToAgree(lab))
   const web = await runServiceStep(step, lab, actions.addDualStackService, "web")
-  await reached(lab, step, web, "")
+  await runRequestSteps(lab, step, web, "")
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step("crash the leader's layer 2 thread", async () => {
     await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForNodeToAnswer(lab, web.ipv4, leader)} answers again`
   })
-  const router = lab.hasRouter ? await routed(lab, step, leader) : undefined
+  const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
 
   const killed = performance.now()
   await step(`kill -9 the speaker on ${leader}`, async () => {
@@ -57,8 +57,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
   report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
   await step("and NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
-  await reached(lab, step, web, " again")
-  if (router !== undefined) await reached(lab, step, router.shop, ": its routes are kept")
+  await runRequestSteps(lab, step, web, " again")
+  if (router !== undefined) await runRequestSteps(lab, step, router.shop, ": its routes are kept")
 
   await step(`the speaker on ${leader} is back and leads again`, async () => {
     lab.startSpeaker(leader)
@@ -83,7 +83,7 @@ export async function runServiceStep<Target>(
   return addresses
 }
 
-async function reached(
+async function runRequestSteps(
   lab: Lab,
   step: StepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
@@ -95,7 +95,7 @@ async function reached(
 }
 
 /** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
-async function routed(lab: Lab, step: StepRunner, victim: string) {
+async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
   const shop = await runServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
@@ -103,12 +103,12 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
   for (const prefix of prefixes) {
     await step(`its kernel spreads ${prefix} over`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
-  await reached(lab, step, shop, ", by the router's routes")
+  await runRequestSteps(lab, step, shop, ", by the router's routes")
 
-  const events = watchRouterLog(lab.layout, prefixes)
-  const kept = (restarts: number): Promise<string> =>
+  const readEvents = watchRouterLog(lab.layout, prefixes)
+  const waitForGracefulRestarts = (restarts: number): Promise<string> =>
     pollUntil("the router to see the session restart gracefully", 30_000, async () => {
-      const observed = events()
+      const observed = readEvents()
       if (observed.changes.length > 0) throw new UserError(`the router's log: ${observed.changes.join("; ")}`)
       return (
         observed.restarts >= restarts &&
@@ -116,28 +116,28 @@ async function routed(lab: Lab, step: StepRunner, victim: string) {
       )
     })
   // FRR's sessions survive a crash of the speaker.
-  const own = lab.bgp === "native" ? 1 : 0
+  const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const victims = [
     ["the BGP session's actor", "/speaker/bgp/router"],
     ["the BGP supervisor", "/speaker/bgp"],
   ] as const
-  for (const [at, [description, path]] of victims.slice(1 - own).entries()) {
+  for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
     await step(`${description} on ${victim} dies; BIRD's log`, async () => {
       await killActor(getDebugSocketPath(lab.layout, victim), path)
-      return kept((at + 1) * own)
+      return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
   }
   return {
     shop,
     /** Checks that no route has changed. Then deletes the Service, to prove that the log would show a change. */
     async end(): Promise<void> {
-      await step("BIRD's log after all crashes", () => kept(3 * own))
+      await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)
         await step(`the router has ${prefix} by all nodes`, () => actions.waitForRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
         await lab.kube.remove(buildService("shop"))
         return pollUntil("the router to drop the routes", 30_000, async () => {
-          const removed = events().changes.filter((change) => change.includes("> removed "))
+          const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`
         })
       })

@@ -10,7 +10,7 @@ export function startEndpointController(kube: KubeClient, nodes: readonly Host[]
     (type, service) => {
       const { namespace = "default", name } = service.metadata
       const key = `${namespace}/${name}`
-      const slices = familiesOf(service).map((family) => buildEndpointSlice({ namespace, name }, family, nodes))
+      const slices = getIpFamilies(service).map((family) => buildEndpointSlice({ namespace, name }, family, nodes))
       if (type === "DELETED") {
         if (written.delete(key)) for (const slice of slices) void kube.remove(slice).catch(() => undefined)
       } else if (hasSelector(service) && !written.has(key)) {
@@ -22,7 +22,7 @@ export function startEndpointController(kube: KubeClient, nodes: readonly Host[]
   )
 }
 
-const familiesOf = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
+const getIpFamilies = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
   (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
 
 function hasSelector(service: LabObject): boolean {

@@ -14,22 +14,22 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout
 
-  async function change({ target, node, broken }: InjectableFault): Promise<void> {
+  async function change({ target, node, isBroken }: InjectableFault): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
     if (host === undefined) throw new UserError(`there is no node ${node} in this lab`)
     if (target === "speaker") {
-      if (broken) await lab.processes.kill(node)
+      if (isBroken) await lab.processes.kill(node)
       else lab.startSpeaker(node)
       return
     }
-    if (target === "link") await lab.network.cutLink(host, broken)
-    else await lab.network.cutGossip(host, broken)
-    if (broken) cut[target].add(node)
+    if (target === "link") await lab.network.cutLink(host, isBroken)
+    else await lab.network.cutGossip(host, isBroken)
+    if (isBroken) cut[target].add(node)
     else cut[target].delete(node)
   }
 
   /** Returns a layer 2 address that the node announces, if any. */
-  async function addressAt(node: string): Promise<string | undefined> {
+  async function findAnnouncedAddress(node: string): Promise<string | undefined> {
     const [services, statuses] = await Promise.all([
       lab.kube.list("/api/v1/services"),
       lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`),
@@ -47,17 +47,17 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   return {
     list: () =>
       nodes.flatMap(({ name: node }) => [
-        { target: "speaker", node, broken: !lab.processes.isRunning(node) },
-        { target: "link", node, broken: cut.link.has(node) },
-        { target: "gossip", node, broken: cut.gossip.has(node) },
+        { target: "speaker", node, isBroken: !lab.processes.isRunning(node) },
+        { target: "link", node, isBroken: cut.link.has(node) },
+        { target: "gossip", node, isBroken: cut.gossip.has(node) },
       ]),
     async change(wanted) {
-      const { target, node, broken } = wanted
-      const ip = broken && target !== "gossip" ? await addressAt(node) : undefined
+      const { target, node, isBroken } = wanted
+      const ip = isBroken && target !== "gossip" ? await findAnnouncedAddress(node) : undefined
       const startMs = performance.now()
       await change(wanted)
-      const done = descriptions[target](node, broken)
-      if (!broken) return done
+      const done = descriptions[target](node, isBroken)
+      if (!isBroken) return done
       if (target === "gossip") return `${done}; its addresses should not move`
       if (ip === undefined) return `${done}; no address had to move`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
@@ -66,8 +66,8 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   }
 }
 
-const descriptions: Readonly<Record<InjectableFault["target"], (node: string, broken: boolean) => string>> = {
-  speaker: (node, broken) => `the speaker on ${node} ${broken ? "was killed" : "starts again"}`,
-  link: (node, broken) => `the link of ${node} ${broken ? "was cut" : "is up again"}`,
-  gossip: (node, broken) => `gossip with ${node} ${broken ? "was cut" : "works again"}`,
+const descriptions: Readonly<Record<InjectableFault["target"], (node: string, isBroken: boolean) => string>> = {
+  speaker: (node, isBroken) => `the speaker on ${node} ${isBroken ? "was killed" : "starts again"}`,
+  link: (node, isBroken) => `the link of ${node} ${isBroken ? "was cut" : "is up again"}`,
+  gossip: (node, isBroken) => `gossip with ${node} ${isBroken ? "was cut" : "works again"}`,
 }

@@ -12,27 +12,32 @@ export const isFrrInstalled = async (): Promise<boolean> =>
   fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isInstalled("vtysh"))
 
 /** Returns FRR's private directory, and the one that it shares with the speaker. */
-const places = (lab: LabLayout, node: string) => ({
+const getFrrDirectories = (lab: LabLayout, node: string) => ({
   own: `${lab.directory}/${node}-frr`,
   shared: `${lab.directory}/${node}-frr-reloader`,
 })
 
 /** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
 export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
-  const { own: frrDirectory, shared: sharedDirectory } = places(lab, name)
+  const { own: frrDirectory, shared: sharedDirectory } = getFrrDirectories(lab, name)
   for (const directory of [frrDirectory, sharedDirectory]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${frrDirectory}/${file}`, "")
   fs.writeFileSync(`${frrDirectory}/vtysh.conf`, "service integrated-vtysh-config\n")
   await runProgram("chown", ["-R", "frr:frrvty", frrDirectory])
   // The user frr must be able to traverse the directory.
   fs.chmodSync(lab.directory, 0o711)
-  const files = (daemon: string) => ["-f", `${frrDirectory}/${daemon}.conf`, "-i", `${frrDirectory}/${daemon}.pid`]
+  const getFileArguments = (daemon: string) => [
+    "-f",
+    `${frrDirectory}/${daemon}.conf`,
+    "-i",
+    `${frrDirectory}/${daemon}.pid`,
+  ]
   const sockets = ["--vty_socket", frrDirectory, "-z", `${frrDirectory}/zserv`, "-A", "127.0.0.1", "-P", "0"]
   const daemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
     name: `${name}-${daemon}`,
     namespace,
     command: `${daemons}/${daemon}`,
-    args: [...files(daemon), ...sockets, ...more],
+    args: [...getFileArguments(daemon), ...sockets, ...more],
   })
   return [
     daemon("zebra"),
@@ -57,7 +62,7 @@ export const defineFrrReloader = (
 
 /** Adds the environment variables of FRR mode to a speaker. */
 export function withFrrMode(lab: LabLayout, speaker: Program): Program {
-  const { own: frrDirectory, shared: sharedDirectory } = places(lab, speaker.name)
+  const { own: frrDirectory, shared: sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",
     `FRR_CONFIG_FILE=${sharedDirectory}/frr.conf`,

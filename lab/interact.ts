@@ -23,7 +23,7 @@ export async function runInteractiveLab(
     const observeLab = async () => toScreenContent(lab, await readLabState(lab))
     await runTop(options, stopped, {
       observe: observeLab,
-      keys: keys(lab, []),
+      keys: defineKeys(lab, []),
       hints: [...keyHelp, "", ...listLabHints(lab)],
       ...screen,
     })
@@ -38,12 +38,12 @@ function toScreenContent(lab: Lab, { services, routes }: LabState) {
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
   const table = routes.map(
-    ({ prefix, nextHops }) => [prefix, nextHops.map((hop) => nodeAt(lab, hop)).join(", ")] as const,
+    ({ prefix, nextHops }) => [prefix, nextHops.map((hop) => getNodeName(lab, hop)).join(", ")] as const,
   )
   return { client: new Map(answers), routes: table }
 }
 
-const nodeAt = (lab: Lab, address: string): string =>
+const getNodeName = (lab: Lab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
 async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
@@ -70,12 +70,12 @@ const keyHelp = [
   "s d  Add a Service. Delete the last added Service.",
 ]
 
-function keys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
+function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
   return {
     k: {
       label: "kill leader",
       async act() {
-        const ip = await actions.waitForAddress(lab, "web")
+        const ip = await actions.readServiceAddress(lab, "web")
         if (ip === undefined) return "Service web has no address yet"
         const leader = await actions.waitForArpReply(lab, ip, { limitMs: 2_000 })
         const killedMs = performance.now()

@@ -72,7 +72,7 @@ export function createKubeClient(url: string): KubeClient {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
-  const pathOf = (object: LabObject) => {
+  const getObjectPath = (object: LabObject) => {
     const { namespace, name } = object.metadata
     return `${getCollectionPath({ ...object, namespace })}/${name}`
   }
@@ -82,23 +82,23 @@ export function createKubeClient(url: string): KubeClient {
       const { name, namespace } = object.metadata
       const created = await call("POST", getCollectionPath({ ...object, namespace }), object)
       if (created.status !== 409) return void check(`cannot create ${object.kind} ${name}`, created)
-      const patched = await call("PATCH", pathOf(object), object, "application/merge-patch+json")
+      const patched = await call("PATCH", getObjectPath(object), object, "application/merge-patch+json")
       check(`cannot change ${object.kind} ${name}`, patched)
     },
     async status(object) {
       const { status } = object
-      const patched = await call("PATCH", `${pathOf(object)}/status`, { status }, "application/merge-patch+json")
+      const patched = await call("PATCH", `${getObjectPath(object)}/status`, { status }, "application/merge-patch+json")
       check(`cannot write the status of ${object.kind} ${object.metadata.name}`, patched)
     },
     async remove(object) {
-      check(`cannot delete ${object.kind} ${object.metadata.name}`, await call("DELETE", pathOf(object)))
+      check(`cannot delete ${object.kind} ${object.metadata.name}`, await call("DELETE", getObjectPath(object)))
     },
     watch(path, on, signal) {
       void (async () => {
         while (!signal.aborted) {
           try {
             const response = await fetch(`${url}${path}?watch=true`, { signal })
-            for await (const line of linesOf(response)) {
+            for await (const line of readLines(response)) {
               const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
@@ -115,7 +115,7 @@ export function createKubeClient(url: string): KubeClient {
   }
 }
 
-async function* linesOf(response: Response): AsyncGenerator<string> {
+async function* readLines(response: Response): AsyncGenerator<string> {
   let rest = ""
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     const lines = (rest + chunk).split("\n")

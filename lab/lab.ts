@@ -71,10 +71,10 @@ export async function startLab(
     })
     undo.push(() => api.close())
     const cluster = createKubeClient(api.url)
-    fs.writeFileSync(getKubeconfigPath(layout), kubeconfig(api.url))
+    fs.writeFileSync(getKubeconfigPath(layout), formatKubeconfig(api.url))
     fs.writeFileSync(
       `${layout.directory}/node.kubeconfig`,
-      kubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
+      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
     )
     await seed(cluster, layout)
     const endpoints = new AbortController()
@@ -85,24 +85,25 @@ export async function startLab(
     const processes: ProcessTable = createProcessTable(layout.directory, {
       exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
       // Update the Pod's status in order, as a kubelet would. Errors occur only during shutdown.
-      changed: (name, running) => {
+      changed: (name, isRunning) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
         lastStatusWrite = lastStatusWrite
-          .then(() => cluster.status(objects.buildSpeakerPod(host, running, processes.restarts(name))))
+          .then(() => cluster.status(objects.buildSpeakerPod(host, isRunning, processes.restarts(name))))
           .catch(() => {})
       },
     })
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
     if (hasRouter) processes.start(defineRouterProgram(layout))
-    if (!isSimulated) for (const node of layout.nodes) processes.start(agent(layout, node.name))
-    processes.start(controller(layout))
+    if (!isSimulated) for (const node of layout.nodes) processes.start(defineNodeAgent(layout, node.name))
+    processes.start(defineController(layout))
     if (bgp === "frr")
-      for (const node of layout.nodes) for (const one of await defineFrrPrograms(layout, node)) processes.start(one)
+      for (const node of layout.nodes)
+        for (const program of await defineFrrPrograms(layout, node)) processes.start(program)
     const startSpeaker = (node: string) => {
       const host = getNodeHost(layout, node)
-      const args = speakerArguments(layout, host, speakerFlags)
+      const args = getSpeakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
       const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
       processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
@@ -140,7 +141,7 @@ async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
   }
 }
 
-function controller(layout: LabLayout): Program {
+function defineController(layout: LabLayout): Program {
   return {
     name: "controller",
     ...buildTroupeCommand(
@@ -154,13 +155,13 @@ function controller(layout: LabLayout): Program {
       "--leader-elect=false",
       // The lab's API server calls no webhooks.
       "--webhook-mode=disabled",
-      ...common(layout, "controller"),
+      ...getCommonArguments(layout, "controller"),
     ),
   }
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function speakerArguments(layout: LabLayout, host: Host, flags: readonly string[]): readonly string[] {
+function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
     `--namespace=${objects.systemNamespace}`,
@@ -169,18 +170,18 @@ function speakerArguments(layout: LabLayout, host: Host, flags: readonly string[
     `--ml-bindaddr=${host.address}`,
     `--ml-labels=${objects.speakerSelector}`,
     ...flags,
-    ...common(layout, host.name),
+    ...getCommonArguments(layout, host.name),
   ]
 }
 
-const common = (layout: LabLayout, name: string): string[] => [
+const getCommonArguments = (layout: LabLayout, name: string): string[] => [
   `--debug-socket=${getDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function agent(layout: LabLayout, node: string): Program {
+function defineNodeAgent(layout: LabLayout, node: string): Program {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
@@ -200,7 +201,7 @@ export function getNodeHost(layout: LabLayout, node: string): LabLayout["nodes"]
   return host
 }
 
-function kubeconfig(server: string): string {
+function formatKubeconfig(server: string): string {
   const content = {
     apiVersion: "v1",
     kind: "Config",

@@ -77,10 +77,10 @@ function findOrphanedProcesses(lab: LabLayout): number[] {
   return files
     .filter((file) => file.endsWith(".pid"))
     .map((file) => Number(fs.readFileSync(`${lab.directory}/${file}`, "utf8")))
-    .filter((pid) => pid > 0 && commandOf(pid).includes(`${lab.directory}/`))
+    .filter((pid) => pid > 0 && readCommandLine(pid).includes(`${lab.directory}/`))
 }
 
-function commandOf(pid: number): string {
+function readCommandLine(pid: number): string {
   try {
     return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8")
   } catch {

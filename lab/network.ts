@@ -94,8 +94,8 @@ async function plugIn(lab: LabLayout, host: Host): Promise<void> {
  */
 export async function setSysctls(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
-  const ran = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
-  if (ran.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(ran.error)}`)
+  const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
+  if (result.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(result.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */

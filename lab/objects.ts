@@ -10,13 +10,13 @@ export const speakerSelector = Object.entries(speakerLabels)
   .map(([key, value]) => `${key}=${value}`)
   .join(",")
 
-const named = (apiVersion: string, kind: string, name: string, namespace?: string) => ({
+const buildObject = (apiVersion: string, kind: string, name: string, namespace?: string) => ({
   apiVersion,
   kind,
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const buildNamespace = (name: string): LabObject => named("v1", "Namespace", name)
+export const buildNamespace = (name: string): LabObject => buildObject("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
 export function buildNode(host: Host): LabObject {
@@ -35,11 +35,11 @@ export function buildNode(host: Host): LabObject {
   }
 }
 
-const addressesOf = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
+const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
 
-/** Returns the speaker Pod of a node, which is Ready if `running`. */
-export function buildSpeakerPod(host: Host, running: boolean, restartCount: number): LabObject {
-  const status = running ? "True" : "False"
+/** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
+export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: number): LabObject {
+  const status = isRunning ? "True" : "False"
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -48,29 +48,29 @@ export function buildSpeakerPod(host: Host, running: boolean, restartCount: numb
     status: {
       phase: "Running",
       podIP: host.address,
-      podIPs: addressesOf(host),
+      podIPs: listIps(host),
       hostIP: host.address,
-      hostIPs: addressesOf(host),
+      hostIPs: listIps(host),
       conditions: [
         { type: "Ready", status },
         { type: "ContainersReady", status },
       ],
       containerStatuses: [
-        { name: "speaker", image: "troupe", imageID: "", ready: running, started: running, restartCount },
+        { name: "speaker", image: "troupe", imageID: "", ready: isRunning, started: isRunning, restartCount },
       ],
     },
   }
 }
 
-const custom = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
-  ...named(`metallb.io/${version}`, kind, name, systemNamespace),
+const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
+  ...buildObject(`metallb.io/${version}`, kind, name, systemNamespace),
   spec,
 })
 
 /** Returns a pool and an L2Advertisement for all nodes. */
 export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabObject[] => [
-  custom("v1beta1", "IPAddressPool", name, { addresses }),
-  custom("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
+  buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
+  buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns a layer 2 pool and, if there is a router, a BGP pool and the peer. */
@@ -79,13 +79,13 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObje
   if (!hasRouter) return layer2
   return [
     ...layer2,
-    custom("v1beta1", "IPAddressPool", "routed", {
+    buildCustomResource("v1beta1", "IPAddressPool", "routed", {
       addresses: ["198.51.100.0/28", "2001:db8:2::1-2001:db8:2::f"],
       autoAssign: false,
       avoidBuggyIPs: true,
     }),
-    custom("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
-    custom("v1beta2", "BGPPeer", "router", {
+    buildCustomResource("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
+    buildCustomResource("v1beta2", "BGPPeer", "router", {
       myASN: nodeAsn,
       peerASN: routerAsn,
       peerAddress: lab.router.address,
@@ -96,7 +96,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObje
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function buildService(name: string, pool?: string, dualStack = false): LabObject {
+export function buildService(name: string, pool?: string, isDualStack = false): LabObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -109,15 +109,15 @@ export function buildService(name: string, pool?: string, dualStack = false): La
       type: "LoadBalancer",
       selector: { app: "hello" },
       ports: [{ name: "http", port: 80, targetPort: 80 }],
-      ipFamilyPolicy: dualStack ? "RequireDualStack" : undefined,
-      ipFamilies: dualStack ? ["IPv4", "IPv6"] : undefined,
+      ipFamilyPolicy: isDualStack ? "RequireDualStack" : undefined,
+      ipFamilies: isDualStack ? ["IPv4", "IPv6"] : undefined,
     }),
   }
 }
 
 /** Returns an EndpointSlice with one endpoint on each of the `ready` nodes. */
 export function buildEndpointSlice(
-  of: { namespace: string; name: string },
+  service: { namespace: string; name: string },
   family: "IPv4" | "IPv6",
   ready: readonly Host[],
 ): LabObject {
@@ -125,9 +125,9 @@ export function buildEndpointSlice(
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",
     metadata: {
-      name: `${of.name}-lab-${family.toLowerCase()}`,
-      namespace: of.namespace,
-      labels: { "kubernetes.io/service-name": of.name },
+      name: `${service.name}-lab-${family.toLowerCase()}`,
+      namespace: service.namespace,
+      labels: { "kubernetes.io/service-name": service.name },
     },
     addressType: family,
     ports: [{ name: "http", port: 80, protocol: "TCP" }],

@@ -40,7 +40,7 @@ export async function readLabState(lab: Lab): Promise<LabState> {
 async function observeService(lab: Lab, service: LabObject, ip: string | undefined): Promise<ObservedService> {
   const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
-  const mac = isOnLabSegment(ip) ? await lab.network.client.learnedMac(ip) : undefined
+  const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
   return {
     name: namespace === "default" ? name : `${namespace}/${name}`,
     ip,

@@ -64,7 +64,7 @@ export function createProcessTable(
   on: {
     exited(name: string, exitStatus: string): void
     /** Called at every start and exit. */
-    changed?(name: string, running: boolean): void
+    changed?(name: string, isRunning: boolean): void
   },
 ): ProcessTable {
   const entries = new Map<string, Entry>()
@@ -123,11 +123,11 @@ export function createProcessTable(
         entry.shouldRun = false
         entry.child?.kill("SIGTERM")
       }
-      const late = setTimeout(() => {
+      const killTimer = setTimeout(() => {
         for (const entry of all) entry.child?.kill("SIGKILL")
       }, 3_000)
       await Promise.all(all.map(waitForExit))
-      clearTimeout(late)
+      clearTimeout(killTimer)
     },
   }
 }

@@ -10,7 +10,7 @@ export interface RouterRoute {
 
 export const isBirdInstalled = (): Promise<boolean> => isInstalled("bird")
 
-const control = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
+const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
 
 export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
@@ -20,16 +20,16 @@ export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bi
  */
 export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
   const file = `${lab.directory}/bird.conf`
-  fs.writeFileSync(file, birdConfig(lab, bfdMs))
+  fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
     name: "router",
     namespace: lab.router.namespace,
     command: "bird",
-    args: ["-f", "-c", file, "-s", control(lab), "-P", `${lab.directory}/bird.pid`],
+    args: ["-f", "-c", file, "-s", getControlSocketPath(lab), "-P", `${lab.directory}/bird.pid`],
   }
 }
 
-function birdConfig(lab: LabLayout, bfdMs: number | undefined): string {
+function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbours = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
@@ -55,7 +55,7 @@ ${[...bfd, ...neighbours].join("\n")}
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
 export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
-  const { out } = await runProgram("birdc", ["-s", control(lab), "show", "route"])
+  const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
   return parseRoutes(out)
 }
 

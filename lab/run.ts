@@ -39,8 +39,8 @@ export async function isInstalled(program: string): Promise<boolean> {
  * @throws {UserError} at the first that fails.
  */
 export async function runIpBatch(namespace: string, commands: readonly string[]): Promise<void> {
-  const ran = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
-  if (ran.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(ran.error)}`)
+  const result = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
+  if (result.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(result.error)}`)
 }
 
 /** Sends SIGKILL to a process, unless it has already exited. */

@@ -11,11 +11,11 @@ export function listLabHints(lab: Lab): readonly string[] {
     `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,
     "  kubectl get services,ipaddresspools -A",
     `  ${getTroupeCommand()} status`,
-    ...(lab.network.kind === "real" ? clientHints(lab) : []),
+    ...(lab.network.kind === "real" ? listClientHints(lab) : []),
   ]
 }
 
-const clientHints = ({ layout }: Lab): readonly string[] => [
+const listClientHints = ({ layout }: Lab): readonly string[] => [
   "Send a request as the client:",
   ...(isInUserNamespace() ? [`  nsenter --target ${process.pid} --user --mount --preserve-credentials \\`] : []),
   `  ip netns exec ${layout.client.namespace} curl http://192.0.2.200/`,

@@ -13,8 +13,8 @@ export async function pollUntil<T>(
 ): Promise<T> {
   const end = performance.now() + limitMs
   for (;;) {
-    const answer = await poll()
-    if (answer !== undefined && answer !== false) return answer
+    const result = await poll()
+    if (result !== undefined && result !== false) return result
     if (performance.now() > end)
       throw new UserError(`timed out after ${(limitMs / 1000).toFixed(0)} s waiting for ${description}`)
     await setTimeout(everyMs)

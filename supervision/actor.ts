@@ -100,8 +100,8 @@ export interface Context<Message> {
   send<M>(to: ActorRef<M>, message: M): void
   /** Sends a message that overtakes ordinary messages in the mailbox. */
   sendUrgent<M>(to: ActorRef<M>, message: M): void
-  /** Sends the request that `make` builds, and waits for the reply, the target's exit or the timeout. Never rejects. */
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  /** Sends the request that `createRequest` builds, and waits for the reply, the target's exit or the timeout. Never rejects. */
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /**
    * Starts a child and returns a reference that survives its restarts.
    * @throws {Error} if the ID is in use.

@@ -54,12 +54,12 @@ export class ActorCell extends NactActor implements Runnable {
   family: ChildSupervisor | undefined
   readonly context: ActorContext
   #state: unknown
-  #started = false
+  #hasStarted = false
   /** True while a promise of `start` or `receive` is pending. */
-  #inFlight = false
-  #queued = false
+  #isInFlight = false
+  #isQueued = false
   #isStopRequested = false
-  #detached = false
+  #isDetached = false
   #cancelTimeout: Cancel | undefined
   #watchers: Set<Watcher> | undefined
   #crashWatchers: Set<Watcher> | undefined
@@ -71,7 +71,7 @@ export class ActorCell extends NactActor implements Runnable {
     location: string,
     uid = kernel.nextUid(),
   ) {
-    super(parent ?? kernel.tree, nactName(spec.id), kernel.tree, undefined, {})
+    super(parent ?? kernel.tree, toNactName(spec.id), kernel.tree, undefined, {})
     this.kernel = kernel
     this.parentCell = parent
     this.spec = spec
@@ -87,10 +87,10 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   /** Enqueues a message. It becomes a dead letter if the actor has stopped or the mailbox is full. */
-  accept(message: unknown, urgent: boolean): void {
+  accept(message: unknown, isUrgent: boolean): void {
     if (this.isEnding) return this.kernel.deadLetter(this.ref(), message, "stopped")
-    const full = this.mailbox.push(message, urgent)
-    if (full !== undefined) this.kernel.deadLetter(this.ref(), full.dropped, "mailbox-full")
+    const overflow = this.mailbox.push(message, isUrgent)
+    if (overflow !== undefined) this.kernel.deadLetter(this.ref(), overflow.dropped, "mailbox-full")
     this.#schedule()
   }
 
@@ -109,21 +109,21 @@ export class ActorCell extends NactActor implements Runnable {
     this.phase = "starting"
     try {
       const state = this.spec.actor.start(this.spec.config, this.context)
-      if (!isPromise(state)) return this.#ready(state)
-      this.#inFlight = true
+      if (!isPromise(state)) return this.#onStarted(state)
+      this.#isInFlight = true
       state.then(
-        (value) => (this.#inFlight ? this.#ready(value) : this.#startedTooLate(value)),
-        (error: unknown) => this.#failed(error),
+        (value) => (this.#isInFlight ? this.#onStarted(value) : this.#onLateStart(value)),
+        (error: unknown) => this.#onFailed(error),
       )
     } catch (error) {
-      this.#failed(error)
+      this.#onFailed(error)
     }
   }
 
   run(): void {
-    this.#queued = false
+    this.#isQueued = false
     for (let left = maxMessagesPerRun; left > 0; left--) {
-      if (this.phase !== "running" || this.#inFlight || this.mailbox.length === 0) return
+      if (this.phase !== "running" || this.#isInFlight || this.mailbox.length === 0) return
       this.#handleNext()
       if (!this.kernel.queue.mayContinue()) break
     }
@@ -143,30 +143,30 @@ export class ActorCell extends NactActor implements Runnable {
     this.phase = "stopping"
     this.stopped = true
     this.exit = omitUndefined({ path: this.location || "/", uid: this.uid, reason, error })
-    this.context.ending()
+    this.context.cancelTimersAndWatches()
     this.mailbox.drain((message) => this.kernel.deadLetter(this.ref(), message, "stopped"))
     if (reason === "crash") {
       this.kernel.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })
       this.kernel.crashed?.(this.location, error ?? reason)
-      const early = this.#crashWatchers
+      const isEarly = this.#crashWatchers
       this.#crashWatchers = undefined
-      for (const watcher of early ?? []) this.#watchers?.delete(watcher)
-      for (const watcher of early ?? []) watcher(this.exit)
+      for (const watcher of isEarly ?? []) this.#watchers?.delete(watcher)
+      for (const watcher of isEarly ?? []) watcher(this.exit)
       this.context.abandonAsks()
     }
-    if (!this.#inFlight) return this.#unwind()
+    if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
       this.kernel.log.warn("actor did not finish its message in time", { actor: this.location })
-      this.#inFlight = false
+      this.#isInFlight = false
       this.#unwind()
     })
   }
 
-  /** Calls `watcher` when this incarnation has exited. With `early`, a crash is reported before the cleanup. */
-  watch(watcher: Watcher, early = false): Cancel {
+  /** Calls `watcher` when this incarnation has exited. With `isEarly`, a crash is reported before the cleanup. */
+  watch(watcher: Watcher, isEarly = false): Cancel {
     const sets = [(this.#watchers ??= new Set())]
-    if (early) sets.push((this.#crashWatchers ??= new Set()))
+    if (isEarly) sets.push((this.#crashWatchers ??= new Set()))
     for (const set of sets) set.add(watcher)
     return () => {
       for (const set of sets) set.delete(watcher)
@@ -175,8 +175,8 @@ export class ActorCell extends NactActor implements Runnable {
 
   /** Releases the actor's name for a successor. */
   detach(): void {
-    if (this.#detached) return
-    this.#detached = true
+    if (this.#isDetached) return
+    this.#isDetached = true
     if (this.parentCell === undefined) this.kernel.tree.childStopped(this)
     else this.parentCell.childStopped(this)
   }
@@ -186,7 +186,7 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   /** Returns a snapshot of this actor and its descendants. */
-  subtree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
+  snapshotTree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
     return snapshotActor(this, restarts, lastError)
   }
 
@@ -194,7 +194,7 @@ export class ActorCell extends NactActor implements Runnable {
   protected abortStart(): void {}
 
   /** Returns the timeout for `stop`. */
-  protected stopLimitMs(): number {
+  protected getStopTimeoutMs(): number {
     return this.spec.shutdownMs
   }
 
@@ -225,8 +225,8 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   #schedule(): void {
-    if (this.#queued || this.phase !== "running" || this.#inFlight || this.mailbox.length === 0) return
-    this.#queued = true
+    if (this.#isQueued || this.phase !== "running" || this.#isInFlight || this.mailbox.length === 0) return
+    this.#isQueued = true
     this.kernel.queue.push(this)
   }
 
@@ -238,10 +238,10 @@ export class ActorCell extends NactActor implements Runnable {
       this.kernel.messages++
       const next = this.spec.actor.receive(this.#state, message, this.context)
       if (isPromise(next)) {
-        this.#inFlight = true
+        this.#isInFlight = true
         next.then(
-          (state) => this.#settled(state),
-          (error: unknown) => this.#failed(error),
+          (state) => this.#onHandled(state),
+          (error: unknown) => this.#onFailed(error),
         )
         return
       }
@@ -252,47 +252,47 @@ export class ActorCell extends NactActor implements Runnable {
     }
   }
 
-  #ready(state: unknown): void {
-    this.#inFlight = false
+  #onStarted(state: unknown): void {
+    this.#isInFlight = false
     this.#state = state
-    this.#started = true
+    this.#hasStarted = true
     if (this.phase === "stopping") return this.#unwind()
     if (this.phase !== "starting") return
     this.phase = "running"
     this.spec.ready?.()
-    this.parentCell?.family?.ready(this)
+    this.parentCell?.family?.onChildStarted(this)
     if (this.#isStopRequested) this.end("normal")
     else this.#schedule()
   }
 
   /** Handles a `start` that completed after the shutdown timeout. Its resources must still be released. */
-  #startedTooLate(state: unknown): void {
+  #onLateStart(state: unknown): void {
     this.#state = state
-    this.#started = true
+    this.#hasStarted = true
     if (this.phase === "dead") this.#release()
   }
 
-  #settled(state: unknown): void {
-    if (!this.#inFlight) return
-    this.#inFlight = false
+  #onHandled(state: unknown): void {
+    if (!this.#isInFlight) return
+    this.#isInFlight = false
     this.#state = state
     if (this.phase === "stopping") this.#unwind()
     else if (this.#isStopRequested) this.end("normal")
     else this.#schedule()
   }
 
-  #failed(error: unknown): void {
-    const late = this.isEnding
-    if (late)
+  #onFailed(error: unknown): void {
+    const isLate = this.isEnding
+    if (isLate)
       this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: describeThrown(error) })
-    const pending = this.#inFlight
-    this.#inFlight = false
-    if (!late) this.crash(error)
-    else if (pending) this.#unwind()
+    const wasInFlight = this.#isInFlight
+    this.#isInFlight = false
+    if (!isLate) this.crash(error)
+    else if (wasInFlight) this.#unwind()
   }
 
   #stopIfRequested(): void {
-    if (this.phase === "running" && !this.#inFlight) this.end("normal")
+    if (this.phase === "running" && !this.#isInFlight) this.end("normal")
   }
 
   /** Stops the children, calls `stop`, and exits. No handler is running at this point. */
@@ -306,24 +306,24 @@ export class ActorCell extends NactActor implements Runnable {
 
   #release(): void {
     const { actor } = this.spec
-    if (!this.#started || actor.stop === undefined) return this.#finishExit()
+    if (!this.#hasStarted || actor.stop === undefined) return this.#finishExit()
     try {
       const done: unknown = actor.stop(this.#state, this.context)
       if (!isPromise(done)) return this.#finishExit()
-      this.#cancelTimeout = this.kernel.environment.timers.after(this.stopLimitMs(), () => {
+      this.#cancelTimeout = this.kernel.environment.timers.after(this.getStopTimeoutMs(), () => {
         this.kernel.log.warn("actor did not stop in time", { actor: this.location })
         this.#finishExit()
       })
       done.then(
         () => this.#finishExit(),
-        (error: unknown) => this.#stopFailed(error),
+        (error: unknown) => this.#onStopFailed(error),
       )
     } catch (error) {
-      this.#stopFailed(error)
+      this.#onStopFailed(error)
     }
   }
 
-  #stopFailed(error: unknown): void {
+  #onStopFailed(error: unknown): void {
     this.kernel.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
     this.#finishExit()
   }
@@ -335,11 +335,11 @@ export class ActorCell extends NactActor implements Runnable {
     this.#state = undefined
     this.context.abandonAsks()
     this.detach()
-    this.kernel.left(this)
+    this.kernel.unregister(this)
     if (this.exit !== undefined) for (const watcher of this.#watchers ?? []) watcher(this.exit)
     this.#watchers = undefined
     const { parentCell } = this
-    if (parentCell !== undefined) this.kernel.queue.pushFirst(() => parentCell.family?.exited(this))
+    if (parentCell !== undefined) this.kernel.queue.pushFirst(() => parentCell.family?.onChildExited(this))
   }
 }
 
@@ -348,6 +348,6 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
 }
 
 /** Escapes an ID such as `default/web` or an IPv6 address into the characters that nact allows. Distinct IDs stay distinct. */
-function nactName(id: string): string {
+function toNactName(id: string): string {
   return id.replace(/[^a-z0-9\-$_.+*'(),]/gi, (char) => `!${char.codePointAt(0)?.toString(16)}!`)
 }

@@ -28,7 +28,7 @@ export class ActorContext implements Context<unknown> {
   }
 
   get log(): Log {
-    return (this.#log ??= withActor(this.#cell.kernel.log, this.#cell.location))
+    return (this.#log ??= addActorField(this.#cell.kernel.log, this.#cell.location))
   }
 
   get timers(): NamedTimers {
@@ -43,8 +43,8 @@ export class ActorContext implements Context<unknown> {
     this.#cell.kernel.deliver(to, message, true)
   }
 
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>> {
-    return this.#cell.kernel.ask(this.#cell.location, to, make, timeoutMs, (this.#asks ??= new Set()))
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>> {
+    return this.#cell.kernel.ask(this.#cell.location, to, createRequest, timeoutMs, (this.#asks ??= new Set()))
   }
 
   spawn<C, S, M>(child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
@@ -65,7 +65,7 @@ export class ActorContext implements Context<unknown> {
   watch(target: ActorRef<never>, onExit: (exit: Exit) => unknown): void {
     this.unwatch(target)
     if (this.#cell.isEnding) return
-    const key = keyOf(target)
+    const key = getWatchKey(target)
     const watches = (this.#watches ??= new Map())
     const watch: Watch = { isActive: true, cancel: () => {} }
     watches.set(key, watch)
@@ -81,7 +81,7 @@ export class ActorContext implements Context<unknown> {
   }
 
   unwatch(target: ActorRef<never>): void {
-    const key = keyOf(target)
+    const key = getWatchKey(target)
     const watch = this.#watches?.get(key)
     if (watch === undefined) return
     watch.isActive = false
@@ -90,7 +90,7 @@ export class ActorContext implements Context<unknown> {
   }
 
   /** Cancels timers and watches when the actor begins to stop. */
-  ending(): void {
+  cancelTimersAndWatches(): void {
     this.#timers?.cancelAll()
     for (const watch of this.#watches?.values() ?? []) watch.cancel()
     this.#watches = undefined
@@ -102,11 +102,11 @@ export class ActorContext implements Context<unknown> {
   }
 }
 
-function keyOf(target: ActorRef<never>): string {
+function getWatchKey(target: ActorRef<never>): string {
   return `${target.path}#${target.uid}`
 }
 
-function withActor(log: Log, actor: string): Log {
+function addActorField(log: Log, actor: string): Log {
   return {
     isDebugEnabled: log.isDebugEnabled !== false,
     debug: (message, fields) => log.debug(message, { actor, ...fields }),

@@ -23,7 +23,7 @@ export interface Environment {
    * If true, each runnable actor is scheduled separately. The simulator sets this, so that its seed determines their
    * order.
    */
-  readonly interleave?: boolean
+  readonly shouldInterleave?: boolean
 }
 
 /** Cancels a timer, watch or subscription. */
@@ -75,18 +75,18 @@ export interface Network {
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
   connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
   /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
-  readonly tcpMd5?: boolean
+  readonly supportsTcpMd5?: boolean
   /** True if `connectTcp` supports TCP-AO (RFC 5925). */
-  readonly tcpAo?: boolean
+  readonly supportsTcpAo?: boolean
   /** True if `connectTcp` supports `device`, `ttl` and `minimumTtl`. */
-  readonly tcpRouting?: boolean
+  readonly supportsTcpRouting?: boolean
   /**
    * Sends an ICMPv6 message to ff02::1 from the device's link-local address, with hop limit 255. The kernel adds the
    * checksum. Absent if unsupported.
    */
   readonly sendToAllNodes?: (device: string, message: Uint8Array) => Outcome<void>
   /** True if `listenTcp` supports socket options and per-peer keys. */
-  readonly tcpListening?: boolean
+  readonly supportsTcpListening?: boolean
   /** Returns the ifindex of a device, or 0 if it does not exist. Absent where sockets cannot be bound to devices. */
   readonly interfaceIndex?: (device: string) => number
 }
@@ -135,13 +135,13 @@ export interface TcpKey {
 export interface TcpTarget extends Endpoint {
   readonly timeoutMs: number
   readonly sourceAddress?: string
-  /** The TCP MD5 password (RFC 2385). It requires `Network.tcpMd5`, and must not appear in logs or errors. */
+  /** The TCP MD5 password (RFC 2385). It requires `Network.supportsTcpMd5`, and must not appear in logs or errors. */
   readonly md5Password?: string
-  /** The TCP-AO key (RFC 5925). It requires `Network.tcpAo`, and must not appear in logs or errors. */
+  /** The TCP-AO key (RFC 5925). It requires `Network.supportsTcpAo`, and must not appear in logs or errors. */
   readonly authentication?: TcpAuthentication
   /**
    * If true, the socket connects to the router that is discovered on `device`, and `address` is only a label. Requires
-   * `tcpRouting`.
+   * `supportsTcpRouting`.
    */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */

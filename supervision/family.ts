@@ -34,10 +34,10 @@ export class ChildSupervisor {
   #supervisor: Supervisor
   readonly #toStart = new Fifo<ActorCell>()
   #starting: ActorCell | undefined
-  #pumping = false
+  #isStartScheduled = false
   #siblingWait: Cancel | undefined
   readonly #delays = new Set<Cancel>()
-  #stopped: (() => void) | undefined
+  #onStopped: (() => void) | undefined
   #toStop: Child[] = []
 
   constructor(owner: ActorCell) {
@@ -57,7 +57,7 @@ export class ChildSupervisor {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "") throw new Error(`a child of ${location} needs an id`)
-    if (this.#stopped !== undefined || this.#owner.phase === "dead")
+    if (this.#onStopped !== undefined || this.#owner.phase === "dead")
       throw new Error(`${path} cannot start: its parent is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)
     const cell = this.#create(spec)
@@ -90,7 +90,7 @@ export class ChildSupervisor {
   }
 
   /** Handles a child whose `start` has succeeded: notifies the parent, and starts the next child. */
-  ready(cell: ActorCell): void {
+  onChildStarted(cell: ActorCell): void {
     const child = this.#children.get(cell.spec.id)
     if (child?.cell === cell) {
       child.readySinceMs = this.#nowMs()
@@ -104,26 +104,26 @@ export class ChildSupervisor {
   }
 
   /** Handles the exit of a child, and applies the supervision policy to it. */
-  exited(cell: ActorCell): void {
+  onChildExited(cell: ActorCell): void {
     if (this.#leaving.delete(cell) && this.#leavingById.get(cell.spec.id) === cell) {
-      const before = findLivePredecessor(cell.predecessor)
-      if (before === undefined) this.#leavingById.delete(cell.spec.id)
-      else this.#leavingById.set(cell.spec.id, before)
+      const predecessor = findLivePredecessor(cell.predecessor)
+      if (predecessor === undefined) this.#leavingById.delete(cell.spec.id)
+      else this.#leavingById.set(cell.spec.id, predecessor)
     }
     const child = this.#children.get(cell.spec.id)
     if (child?.cell === cell) {
       child.cell = undefined
       if (cell.exit?.error !== undefined) child.lastError = cell.exit.error
-      if (this.#stopped === undefined && child.plan === undefined) this.#decide(child, cell)
+      if (this.#onStopped === undefined && child.plan === undefined) this.#decide(child, cell)
       child.readySinceMs = undefined
     }
     this.#startNext(cell)
-    if (this.#stopped !== undefined) this.#stopNext()
+    if (this.#onStopped !== undefined) this.#stopNext()
   }
 
   /** Stops all children in reverse start order, then calls `done`. */
   stopAll(done: () => void): void {
-    this.#stopped = done
+    this.#onStopped = done
     for (const cancel of this.#delays) cancel()
     this.#delays.clear()
     this.#toStop = [...this.#children.values()]
@@ -131,7 +131,7 @@ export class ChildSupervisor {
   }
 
   /** Yields all children, including those that await a restart or are still stopping. */
-  *members(): Iterable<Pick<Child, "spec" | "cell" | "restarts" | "lastError">> {
+  *listChildren(): Iterable<Pick<Child, "spec" | "cell" | "restarts" | "lastError">> {
     for (const child of this.#children.values()) yield child
     for (const cell of this.#leaving) yield { spec: cell.spec, cell, restarts: 0, lastError: undefined }
   }
@@ -167,18 +167,18 @@ export class ChildSupervisor {
           afterMs: Math.round(effect.afterMs),
           error: child.lastError,
         })
-        this.#clear(plan, [...stop])
+        this.#stopSiblings(plan, [...stop])
       }
     }
   }
 
   /** Stops the siblings that a restart affects, one by one, and then starts the restart delay. */
-  #clear(plan: RestartPlan, stop: string[]): void {
-    if (this.#stopped !== undefined) return
+  #stopSiblings(plan: RestartPlan, stop: string[]): void {
+    if (this.#onStopped !== undefined) return
     for (let id = stop.shift(); id !== undefined; id = stop.shift()) {
       const child = this.#children.get(id)
       if (child?.plan !== plan || child.cell === undefined || child.cell.phase === "dead") continue
-      child.cell.watch(() => this.#defer(() => this.#clear(plan, stop)))
+      child.cell.watch(() => this.#defer(() => this.#stopSiblings(plan, stop)))
       child.cell.end("normal")
       return
     }
@@ -192,7 +192,7 @@ export class ChildSupervisor {
   /** Restarts the plan's children through the run queue, so that an earlier stop request takes precedence. */
   #launch(plan: RestartPlan): void {
     this.#defer(() => {
-      if (this.#stopped !== undefined || this.#owner.phase === "stopping") return
+      if (this.#onStopped !== undefined || this.#owner.phase === "stopping") return
       for (const id of plan.start) {
         const child = this.#children.get(id)
         if (child?.plan !== plan) continue
@@ -212,24 +212,24 @@ export class ChildSupervisor {
 
   #enqueue(cell: ActorCell): void {
     this.#toStart.push(cell)
-    this.#pump()
+    this.#scheduleNextStart()
   }
 
   /** Starts the next queued child once the previous one is ready or has failed. */
-  #pump(): void {
-    if (this.#pumping || this.#starting !== undefined || this.#toStart.length === 0) return
-    this.#pumping = true
+  #scheduleNextStart(): void {
+    if (this.#isStartScheduled || this.#starting !== undefined || this.#toStart.length === 0) return
+    this.#isStartScheduled = true
     this.#defer(() => {
-      this.#pumping = false
+      this.#isStartScheduled = false
       const cell = this.#toStart.shift()
       if (cell === undefined) return
-      const planned = this.#children.get(cell.spec.id)?.plan !== undefined
-      if (cell.phase !== "waiting" || planned) return this.#pump()
+      const isRestartPlanned = this.#children.get(cell.spec.id)?.plan !== undefined
+      if (cell.phase !== "waiting" || isRestartPlanned) return this.#scheduleNextStart()
       this.#starting = cell
-      const before = findLivePredecessor(cell.predecessor)
+      const predecessor = findLivePredecessor(cell.predecessor)
       cell.predecessor = undefined
-      if (before === undefined) cell.begin()
-      else before.watch(() => this.#defer(() => cell.begin()))
+      if (predecessor === undefined) cell.begin()
+      else predecessor.watch(() => this.#defer(() => cell.begin()))
       if (this.#starting === cell && this.#supervisor.policy.strategy === "one_for_one")
         this.#siblingWait = this.#owner.kernel.environment.timers.after(siblingWaitMs, () => this.#startNext(cell))
     })
@@ -240,7 +240,7 @@ export class ChildSupervisor {
     this.#siblingWait?.()
     this.#siblingWait = undefined
     this.#starting = undefined
-    this.#pump()
+    this.#scheduleNextStart()
   }
 
   #stopNext(): void {
@@ -250,8 +250,8 @@ export class ChildSupervisor {
     }
     if (this.#leaving.size > 0) return
     this.#siblingWait?.()
-    const done = this.#stopped
-    this.#stopped = () => {}
+    const done = this.#onStopped
+    this.#onStopped = () => {}
     this.#children.clear()
     done?.()
   }

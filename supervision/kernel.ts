@@ -22,8 +22,8 @@ export interface DeadLetter {
 
 /** The channel to another thread. */
 export interface ThreadLink {
-  send(to: ActorRef<never>, message: unknown, urgent: boolean): void
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, early: boolean): Cancel
+  send(to: ActorRef<never>, message: unknown, isUrgent: boolean): void
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): Cancel
   kill(path: string, reason: string): Promise<boolean>
 }
 
@@ -59,9 +59,9 @@ export class ActorRuntime {
   /** Child threads, by the path of their actor. */
   readonly threads = new Map<string, ThreadLink>()
   /** The link to the parent thread, and the root path of this thread. Undefined in the main thread. */
-  uplink: { readonly link: ThreadLink; readonly realm: string } | undefined
+  uplink: { readonly link: ThreadLink; readonly rootPath: string } | undefined
   /** The last counters that each child thread reported, by the uid of its actor. */
-  readonly counted = new Map<number, ThreadCounters>()
+  readonly threadCounters = new Map<number, ThreadCounters>()
   #retired: ThreadCounters = zeroCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: DeadLetter) => void) | undefined
@@ -102,7 +102,7 @@ export class ActorRuntime {
   }
 
   /** Resolves a reference to an actor in this thread. Returns undefined if there is none. */
-  at({ path, uid }: ActorRef<never>): ActorCell | undefined {
+  findCell({ path, uid }: ActorRef<never>): ActorCell | undefined {
     const cell = this.#cells.get(path)
     return uid === 0 || uid === cell?.uid ? cell : undefined
   }
@@ -114,8 +114,8 @@ export class ActorRuntime {
   spawn<C, S, M>(parent: ActorCell, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
     const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, mailbox, started } = child
     const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
-      kernel.adopt(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`))
-    const cell = this.#family(parent).add(
+      kernel.register(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`))
+    const cell = this.#getSupervisor(parent).add(
       omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
     )
     return { thread: this.thread, path: cell.location, uid: 0 }
@@ -127,26 +127,26 @@ export class ActorRuntime {
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
     const liveness = thread.liveness ?? defaultThreadLivenessCheck
-    const cell = this.#family(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
+    const cell = this.#getSupervisor(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
     return { thread: id, path: cell.location, uid: 0 }
   }
 
-  adopt(cell: ActorCell): ActorCell {
+  register(cell: ActorCell): ActorCell {
     this.#cells.set(cell.location, cell)
     this.#actors++
     return cell
   }
 
-  left(cell: ActorCell): void {
+  unregister(cell: ActorCell): void {
     if (this.#cells.get(cell.location) === cell) this.#cells.delete(cell.location)
     if (cell !== this.guardian) this.#actors--
   }
 
-  deliver(to: ActorRef<never>, message: unknown, urgent: boolean): void {
+  deliver(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
     const cell = this.#cells.get(to.path)
-    if (cell === undefined) return this.#deliverReplyOrForward(to, message, urgent)
+    if (cell === undefined) return this.#deliverReplyOrForward(to, message, isUrgent)
     if (to.uid !== 0 && to.uid !== cell.uid) return this.deadLetter(to, message, "stale")
-    cell.accept(message, urgent)
+    cell.accept(message, isUrgent)
   }
 
   deadLetter(to: ActorRef<never>, message: unknown, reason: DeadLetterReason): void {
@@ -155,18 +155,18 @@ export class ActorRuntime {
   }
 
   /**
-   * Calls `onExit` once, immediately if the target does not exist. With `early`, a crash is reported before the
+   * Calls `onExit` once, immediately if the target does not exist. With `isEarly`, a crash is reported before the
    * cleanup.
    */
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, early = false): Cancel {
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly = false): Cancel {
     const cell = this.#cells.get(target.path)
     if (cell !== undefined && (target.uid === 0 || target.uid === cell.uid)) {
-      if (!(early && cell.exit?.reason === "crash")) return cell.watch(onExit, early)
+      if (!(isEarly && cell.exit?.reason === "crash")) return cell.watch(onExit, isEarly)
       onExit(cell.exit)
       return () => {}
     }
-    const link = cell === undefined ? this.#linkTo(target.path) : undefined
-    if (link !== undefined) return link.watch(target, onExit, early)
+    const link = cell === undefined ? this.#findLink(target.path) : undefined
+    if (link !== undefined) return link.watch(target, onExit, isEarly)
     onExit({ path: target.path, uid: target.uid, reason: "gone" })
     return () => {}
   }
@@ -175,43 +175,42 @@ export class ActorRuntime {
   ask<M, R>(
     from: string,
     to: ActorRef<M>,
-    make: (replyTo: ActorRef<R>) => M,
+    createRequest: (replyTo: ActorRef<R>) => M,
     timeoutMs: number,
     pending: Set<Cancel>,
   ): Promise<AskResult<R>> {
     return new Promise((resolve) => {
       const uid = this.nextUid()
-      const message = make({ thread: this.thread, path: from + replySuffix, uid })
-      let forget: Cancel[] = []
+      const message = createRequest({ thread: this.thread, path: from + replySuffix, uid })
+      let cleanups: Cancel[] = []
       const settle = (outcome: AskResult<R>) => {
         if (!this.#asks.delete(uid)) return
-        for (const cancel of forget) cancel()
+        for (const cancel of cleanups) cancel()
         pending.delete(abandon)
         resolve(outcome)
       }
-      const failed = (exit: Exit) => settle(err({ kind: "exit", exit }))
-      const abandon = () =>
-        failed({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
+      const fail = (exit: Exit) => settle(err({ kind: "exit", exit }))
+      const abandon = () => fail({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
-      const cancelWatch = this.watch(to, failed, true)
+      const cancelWatch = this.watch(to, fail, true)
       if (!this.#asks.has(uid)) return
-      forget = [cancelWatch, this.environment.timers.after(timeoutMs, () => settle(err({ kind: "timeout" })))]
+      cleanups = [cancelWatch, this.environment.timers.after(timeoutMs, () => settle(err({ kind: "timeout" })))]
       this.deliver(to, message, false)
     })
   }
 
   async kill(path: string, reason: string): Promise<boolean> {
     const cell = this.#cells.get(path)
-    if (cell === undefined) return (await this.#linkTo(path)?.kill(path, reason)) ?? false
+    if (cell === undefined) return (await this.#findLink(path)?.kill(path, reason)) ?? false
     if (cell.phase === "stopping") return false
     cell.kill(reason)
     return true
   }
 
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
-  totals(): ThreadCounters {
-    const threads = [...this.counted.values(), this.#retired]
+  sumCounters(): ThreadCounters {
+    const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
     return [...threads, own].reduce(addCounters, zeroCounters)
@@ -219,39 +218,39 @@ export class ActorRuntime {
 
   /** Keeps the cumulative counters of an exited thread and drops its actor count. */
   retire(uid: number): void {
-    const last = this.counted.get(uid)
+    const last = this.threadCounters.get(uid)
     if (last === undefined) return
-    this.counted.delete(uid)
+    this.threadCounters.delete(uid)
     this.#retired = addCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
-  /** Calls `ended` when the guardian and all other actors have exited. */
-  onEnd(ended: (exit: Exit) => void): void {
+  /** Calls `onEnded` when the guardian and all other actors have exited. */
+  onEnd(onEnded: (exit: Exit) => void): void {
     const { exit } = this.guardian
-    if (this.guardian.phase === "dead" && exit !== undefined) return ended(exit)
+    if (this.guardian.phase === "dead" && exit !== undefined) return onEnded(exit)
     this.guardian.watch((exit) => {
       this.tree.stop()
-      ended(exit)
+      onEnded(exit)
     })
   }
 
-  #family(parent: ActorCell): ChildSupervisor {
+  #getSupervisor(parent: ActorCell): ChildSupervisor {
     return (parent.family ??= new ChildSupervisor(parent))
   }
 
-  #deliverReplyOrForward(to: ActorRef<never>, message: unknown, urgent: boolean): void {
+  #deliverReplyOrForward(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
     const isReply = to.path.endsWith(replySuffix)
     if (isReply) {
       const reply = this.#asks.get(to.uid)
       if (reply !== undefined) return reply(message)
     }
-    const link = this.#linkTo(isReply ? to.path.slice(0, -replySuffix.length) : to.path)
-    if (link !== undefined) link.send(to, message, urgent)
+    const link = this.#findLink(isReply ? to.path.slice(0, -replySuffix.length) : to.path)
+    if (link !== undefined) link.send(to, message, isUrgent)
     else this.deadLetter(to, message, isReply ? "late-reply" : "no-such-actor")
   }
 
   /** Returns the link toward a path in another thread, or undefined if there is none. */
-  #linkTo(path: string): ThreadLink | undefined {
+  #findLink(path: string): ThreadLink | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {
         const link = this.threads.get(at)
@@ -259,7 +258,7 @@ export class ActorRuntime {
       }
     }
     if (this.uplink === undefined) return undefined
-    const { link, realm } = this.uplink
-    return path === realm || path.startsWith(`${realm}/`) ? undefined : link
+    const { link, rootPath } = this.uplink
+    return path === rootPath || path.startsWith(`${rootPath}/`) ? undefined : link
   }
 }

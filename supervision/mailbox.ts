@@ -23,7 +23,7 @@ class Sealed {
 export class Mailbox {
   readonly capacity: number
   refused = 0
-  readonly #dropOldest: boolean
+  readonly #shouldDropOldest: boolean
   readonly #ordinary = new Fifo<unknown>()
   #urgent: Fifo<unknown> | undefined
   /** The number of system messages in the ordinary lane. */
@@ -31,7 +31,7 @@ export class Mailbox {
 
   constructor(limits: MailboxLimits = defaultMailboxLimits) {
     this.capacity = limits.capacity
-    this.#dropOldest = limits.overflow === "drop-oldest"
+    this.#shouldDropOldest = limits.overflow === "drop-oldest"
   }
 
   get length(): number {
@@ -39,15 +39,15 @@ export class Mailbox {
   }
 
   /** Enqueues a message. If the lane is full, returns the message that was dropped. */
-  push(message: unknown, urgent: boolean): { readonly dropped: unknown } | undefined {
-    const lane = urgent ? (this.#urgent ??= new Fifo()) : this.#ordinary
-    const letters = urgent ? 0 : this.#systemMessages
-    if (lane.length - letters < this.capacity) {
+  push(message: unknown, isUrgent: boolean): { readonly dropped: unknown } | undefined {
+    const lane = isUrgent ? (this.#urgent ??= new Fifo()) : this.#ordinary
+    const systemMessages = isUrgent ? 0 : this.#systemMessages
+    if (lane.length - systemMessages < this.capacity) {
       lane.push(message)
       return undefined
     }
     this.refused++
-    if (!this.#dropOldest) return { dropped: message }
+    if (!this.#shouldDropOldest) return { dropped: message }
     lane.push(message)
     return this.#dropOldestMessage(lane)
   }
@@ -67,13 +67,13 @@ export class Mailbox {
     return opened === undefined ? cancelledMessage : opened.message
   }
 
-  /** Empties the mailbox and passes all but system messages to `unread`. */
-  drain(unread: (message: unknown) => void): void {
+  /** Empties the mailbox and passes all but system messages to `onUnread`. */
+  drain(onUnread: (message: unknown) => void): void {
     this.#systemMessages = 0
     for (const lane of [this.#urgent, this.#ordinary]) {
       for (let left = lane?.length ?? 0; left > 0; left--) {
         const item = lane?.shift()
-        if (!(item instanceof Sealed)) unread(item)
+        if (!(item instanceof Sealed)) onUnread(item)
       }
     }
   }

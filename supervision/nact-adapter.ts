@@ -23,7 +23,7 @@ export class NactAdapter {
     this.#kernel = kernel
     const { tree } = kernel
     const findOwn = tree.find.bind(tree)
-    tree.find = (ref) => (isActorRef(ref) ? (kernel.at(ref) ?? this.#proxyFor(ref)) : findOwn(ref))
+    tree.find = (ref) => (isActorRef(ref) ? (kernel.findCell(ref) ?? this.#createProxy(ref)) : findOwn(ref))
   }
 
   ref<M>(to: ActorRef<M>): Ref<M> {
@@ -32,12 +32,13 @@ export class NactAdapter {
 
   /** Implements nact's `query`. `message` may be a function of the reply reference. */
   async query(to: ActorRef<unknown>, message: unknown, timeoutMs: number): Promise<unknown> {
-    const make = (replyTo: ActorRef<unknown>) => (typeof message === "function" ? message(this.ref(replyTo)) : message)
+    const createRequest = (replyTo: ActorRef<unknown>) =>
+      typeof message === "function" ? message(this.ref(replyTo)) : message
     const { guardian } = this.#kernel
-    const answer = await this.#kernel.ask(guardian.location, to, make, timeoutMs, new Set())
-    if (answer.ok) return answer.value
+    const reply = await this.#kernel.ask(guardian.location, to, createRequest, timeoutMs, new Set())
+    if (reply.ok) return reply.value
     throw new Error(
-      answer.error.kind === "timeout" ? `${to.path} did not answer in ${timeoutMs} ms` : `${to.path} stopped`,
+      reply.error.kind === "timeout" ? `${to.path} did not answer in ${timeoutMs} ms` : `${to.path} stopped`,
     )
   }
 
@@ -59,42 +60,42 @@ export class NactAdapter {
     kind: "nact",
     start: (spawned, context) => {
       this.#awaitIdle(spawned, context)
-      return { spawned, state: spawned.initialStateFunc?.(this.#contextOf(context)) ?? spawned.initialState }
+      return { spawned, state: spawned.initialStateFunc?.(this.#toNactContext(context)) ?? spawned.initialState }
     },
     receive: async ({ spawned, state }, message, context) => {
       if (message === idle) {
         context.stop()
         return { spawned, state }
       }
-      const own = this.#contextOf(context)
-      const next = await spawned.f.call(own, state, this.#withRefs(message), own)
+      const nactContext = this.#toNactContext(context)
+      const next = await spawned.f.call(nactContext, state, this.#convertRefs(message), nactContext)
       this.#awaitIdle(spawned, context)
       return { spawned, state: next }
     },
-    stop: async ({ spawned, state }, context) => spawned.afterStop(state, this.#contextOf(context)),
+    stop: async ({ spawned, state }, context) => spawned.afterStop(state, this.#toNactContext(context)),
   }
 
   #awaitIdle({ shutdownPeriod }: NactActor, { timers }: Context<unknown>): void {
     if (shutdownPeriod !== undefined) timers.set("idle", shutdownPeriod, idle)
   }
 
-  #contextOf({ self, log }: Context<unknown>): object {
-    const cell = this.#kernel.at(self)
-    const at = (path: string) => this.ref({ thread: self.thread, path, uid: 0 })
+  #toNactContext({ self, log }: Context<unknown>): object {
+    const cell = this.#kernel.findCell(self)
+    const toRef = (path: string) => this.ref({ thread: self.thread, path, uid: 0 })
     const parent = self.path.slice(0, self.path.lastIndexOf("/"))
-    const children = [...(cell?.family?.members() ?? [])].map(({ spec }) => spec.id)
+    const children = [...(cell?.family?.listChildren() ?? [])].map(({ spec }) => spec.id)
     return {
-      self: at(self.path),
-      parent: at(parent),
+      self: toRef(self.path),
+      parent: toRef(parent),
       path: cell?.path,
       name: cell?.name,
-      children: new Map(children.map((id) => [id, at(`${self.path}/${id}`)])),
+      children: new Map(children.map((id) => [id, toRef(`${self.path}/${id}`)])),
       log,
     }
   }
 
   /** Adds the system name to the references in a message, as nact's `dispatch` requires. */
-  #withRefs(message: unknown): unknown {
+  #convertRefs(message: unknown): unknown {
     if (typeof message !== "object" || message === null || !Object.values(message).some(isActorRef)) return message
     return Object.fromEntries(
       Object.entries(message).map(([name, value]) => [name, isActorRef(value) ? this.ref(value) : value]),
@@ -102,7 +103,7 @@ export class NactAdapter {
   }
 
   /** Returns a target for a reference without a local actor: another thread, a pending `ask`, or an exited actor. */
-  #proxyFor(to: ActorRef<unknown>): Target {
+  #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),

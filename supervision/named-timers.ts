@@ -7,7 +7,7 @@ interface Timer {
   dueMs: number
   cancel: Cancel
   /** True while the timer's message is in the mailbox. */
-  queued: boolean
+  isQueued: boolean
 }
 
 /**
@@ -49,15 +49,15 @@ export class NamedTimers {
     this.cancel(name)
     if (this.#cell.isEnding) return
     const dueMs = this.#nowMs() + delayMs
-    const timer: Timer = { message, periodMs, dueMs, cancel: () => {}, queued: false }
+    const timer: Timer = { message, periodMs, dueMs, cancel: () => {}, isQueued: false }
     this.#timers.set(name, timer)
     this.#arm(name, timer)
   }
 
   #arm(name: string, timer: Timer): void {
     timer.cancel = this.#cell.kernel.environment.timers.after(Math.max(0, timer.dueMs - this.#nowMs()), () => {
-      if (!timer.queued) {
-        timer.queued = true
+      if (!timer.isQueued) {
+        timer.isQueued = true
         this.#cell.post({ open: () => this.#open(name, timer) })
       }
       if (timer.periodMs === undefined) return
@@ -69,7 +69,7 @@ export class NamedTimers {
 
   #open(name: string, timer: Timer): { readonly message: unknown } | undefined {
     if (this.#timers.get(name) !== timer) return undefined
-    timer.queued = false
+    timer.isQueued = false
     if (timer.periodMs === undefined) this.#timers.delete(name)
     return { message: timer.message }
   }

@@ -51,15 +51,15 @@ export function onExit(
 
   const { policy } = supervisor
   const { intensity } = policy
-  const still = supervisor.recentMs.filter((atMs) => nowMs - atMs < intensity.withinMs)
-  if (still.length >= intensity.restarts) {
+  const recentMs = supervisor.recentMs.filter((atMs) => nowMs - atMs < intensity.withinMs)
+  if (recentMs.length >= intensity.restarts) {
     const error = `${id} needed more than ${intensity.restarts} restarts within ${intensity.withinMs} ms; last: ${exit.error ?? exit.reason}`
-    return [{ ...supervisor, recentMs: still }, [{ kind: "give-up", error }]]
+    return [{ ...supervisor, recentMs }, [{ kind: "give-up", error }]]
   }
-  const counted = Number.isFinite(intensity.restarts) ? [...still, nowMs] : []
+  const counted = Number.isFinite(intensity.restarts) ? [...recentMs, nowMs] : []
   const failures = wasStable(child, policy, nowMs) ? 0 : child.failures
 
-  const affected = affectedBy(supervisor, id)
+  const affected = listAffected(supervisor, id)
   const siblings = affected.filter((other) => other !== id)
   const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
   const starting = affected.filter((other) => !leaving.includes(other))
@@ -69,7 +69,7 @@ export function onExit(
   effects.push({
     kind: "start",
     ids: starting,
-    afterMs: backoffMs(policy.backoff, failures, random),
+    afterMs: computeBackoffMs(policy.backoff, failures, random),
     failures: failures + 1,
   })
   return [{ ...supervisor, recentMs: counted }, effects]
@@ -79,7 +79,7 @@ const shouldRestart = (restart: RestartType, { reason }: Pick<Exit, "reason">): 
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
 /** Returns the children that restart when child `id` has exited, including itself. */
-function affectedBy({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
+function listAffected({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]
   return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
@@ -91,8 +91,12 @@ function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: num
   return child.readySinceMs !== undefined && nowMs - child.readySinceMs >= quietMs
 }
 
-function backoffMs(backoff: SupervisionPolicy["backoff"], failures: number, random: Pick<Random, "u32">): number {
+function computeBackoffMs(
+  backoff: SupervisionPolicy["backoff"],
+  failures: number,
+  random: Pick<Random, "u32">,
+): number {
   const baseMs = Math.min(backoff.maxMs, backoff.minMs * 2 ** failures)
-  const between = (random.u32() / 2 ** 32) * 2 - 1
-  return Math.max(0, baseMs * (1 + backoff.jitter * between))
+  const deviation = (random.u32() / 2 ** 32) * 2 - 1
+  return Math.max(0, baseMs * (1 + backoff.jitter * deviation))
 }

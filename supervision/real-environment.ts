@@ -11,8 +11,8 @@ export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & { rea
 export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environment {
   return {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
-    timers: { after },
-    immediate: soon,
+    timers: { after: startTimer },
+    immediate: scheduleImmediate,
     random: createSecureRandom(),
     packets: noPackets,
     datagrams: noDatagrams,
@@ -24,7 +24,7 @@ export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environ
 /** The maximum delay of Node's timers. A longer one would fire immediately. */
 const maxTimerMs = 2 ** 31 - 1
 
-function after(delayMs: number, run: () => void): Cancel {
+function startTimer(delayMs: number, run: () => void): Cancel {
   let handle: NodeJS.Timeout
   const arm = (leftMs: number) => {
     const stepMs = Math.min(leftMs, maxTimerMs)
@@ -34,7 +34,7 @@ function after(delayMs: number, run: () => void): Cancel {
   return () => clearTimeout(handle)
 }
 
-function soon(run: () => void): Cancel {
+function scheduleImmediate(run: () => void): Cancel {
   const handle = setImmediate(run)
   return () => clearImmediate(handle)
 }
@@ -55,11 +55,12 @@ function createSecureRandom(): Random {
   }
 }
 
-const unsupported = (description: string) => err({ code: "ENOSYS", message: `this thread has no ${description}` })
-const unavailable = unsupported("packet sockets")
+const createUnsupportedError = (description: string) =>
+  err({ code: "ENOSYS", message: `this thread has no ${description}` })
+const unavailable = createUnsupportedError("packet sockets")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,
   watchInterfaces: () => unavailable,
   open: () => unavailable,
 }
-const noDatagrams: DatagramSocketApi = { open: () => unsupported("datagram sockets") }
+const noDatagrams: DatagramSocketApi = { open: () => createUnsupportedError("datagram sockets") }

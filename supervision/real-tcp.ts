@@ -30,18 +30,18 @@ export const createTcpConnector =
   (to, on) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
     const prepared = validationError === undefined ? prepare(to) : err(validationError)
-    if (!prepared.ok) return attempt({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
+    if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
     // For an unnumbered target, `host` is the discovered router. Strip its zone.
     const remote = { address: host.split("%")[0] ?? host, port: to.port }
-    return attempt(prepared.value, to, on, () => socket.connect({ host, port: to.port }), remote)
+    return startConnection(prepared.value, to, on, () => socket.connect({ host, port: to.port }), remote)
   }
 
 /** Connects with Node's own sockets. Any option except the source address fails with ENOTSUP. */
 export const connectTcp: Network["connectTcp"] = (to, on) => {
   const socket = new net.Socket({ allowHalfOpen: true })
   const source = to.sourceAddress === undefined ? {} : { localAddress: to.sourceAddress }
-  return attempt({ socket }, to, on, () => {
+  return startConnection({ socket }, to, on, () => {
     const validationError =
       validateEndpoint(to) ??
       rejectOptions(to.md5Password, to.authentication, to.device, to.ttl, to.minimumTtl, to.unnumbered)
@@ -60,7 +60,7 @@ function fail({ message, code }: NetworkError): never {
   throw Object.assign(new Error(message), { code })
 }
 
-function attempt(
+function startConnection(
   { socket, explain }: PreparedTcp,
   to: TcpTarget,
   on: TcpHandlers,
@@ -68,7 +68,7 @@ function attempt(
   remote: Endpoint = { address: to.address, port: to.port },
 ): TcpConnection {
   socket.setNoDelay(true)
-  const connection = connectionOf(socket, remote)
+  const connection = wrapSocket(socket, remote)
   const timeout = setTimeout(() => {
     const cause = explain?.()
     const silence = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
@@ -105,12 +105,12 @@ export const createTcpListenFunction =
     const prepared = await prepare(at)
     if (!prepared.ok) return prepared
     const { server, port, setKey, setMinimumTtl } = prepared.value
-    server.on("connection", (socket) => accepted(socket, on, (minimumTtl) => setMinimumTtl(socket, minimumTtl)))
+    server.on("connection", (socket) => acceptConnection(socket, on, (minimumTtl) => setMinimumTtl(socket, minimumTtl)))
     server.on("error", (error) => on.error(toNetworkError(error)))
     return ok({ local: { address: at.address, port }, setKey, close: () => void server.close() })
   }
 
-function accepted(
+function acceptConnection(
   socket: net.Socket,
   on: ListenHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
@@ -118,16 +118,16 @@ function accepted(
   const remote = toEndpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
   // The peer has already disconnected.
   if (remote === undefined) return void socket.destroy()
-  const connection = connectionOf(socket, remote)
+  const connection = wrapSocket(socket, remote)
   // Cache the local address while the socket is open.
   void connection.local
-  const handlers = on.connection(setMinimumTtl === undefined ? connection : withMinimumTtl(connection, setMinimumTtl))
+  const handlers = on.connection(setMinimumTtl === undefined ? connection : addMinimumTtl(connection, setMinimumTtl))
   forwardEvents(socket, handlers)
   handlers.opened()
 }
 
 /** Extends the connection through its prototype, so that its getters stay live. */
-const withMinimumTtl = (
+const addMinimumTtl = (
   connection: TcpConnection,
   setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
@@ -137,26 +137,26 @@ export const listenTcp: Network["listenTcp"] = (at, on) =>
   new Promise((resolve) => {
     const validationError = validateEndpoint(at) ?? rejectOptions(at.onlyIpv6, at.device, at.ttl)
     if (validationError !== undefined) return resolve(err(validationError))
-    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => accepted(socket, on))
-    let open = false
+    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => acceptConnection(socket, on))
+    let isOpen = false
     server.on("error", (error) => {
-      if (open) on.error(toNetworkError(error))
+      if (isOpen) on.error(toNetworkError(error))
       else resolve(err(toNetworkError(error)))
     })
-    const listening = () => {
-      open = true
+    const onListening = () => {
+      isOpen = true
       const local = server.address()
       if (local === null || typeof local === "string") throw new Error("a TCP listener without an address")
       resolve(ok({ local: { address: local.address, port: local.port }, close: () => void server.close() }))
     }
     try {
-      server.listen({ port: at.port, host: at.address }, listening)
+      server.listen({ port: at.port, host: at.address }, onListening)
     } catch (error) {
       resolve(err(toNetworkError(error)))
     }
   })
 
-function connectionOf(socket: net.Socket, remote: Endpoint): TcpConnection {
+function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
   let local: Endpoint | undefined
   let zone: string | undefined
   return {
@@ -190,7 +190,7 @@ export function findInterfaceAddresses(
   interfaces: Readonly<NodeJS.Dict<readonly { readonly address: string }[]>> = networkInterfaces(),
 ): readonly string[] {
   const found = Object.entries(interfaces)
-    .map(([name, all = []]) => ({ name, addresses: all.map((one) => one.address) }))
+    .map(([name, all = []]) => ({ name, addresses: all.map((entry) => entry.address) }))
     .filter(({ addresses }) => addresses.includes(address))
   return (found.find(({ name }) => name === zone) ?? found[0])?.addresses ?? []
 }

@@ -9,37 +9,37 @@ export const openUdp: Network["openUdp"] = (at, on) =>
     const validationError = validateEndpoint(at)
     if (validationError !== undefined) return resolve(err(validationError))
     const version = isIPv6(at.address) ? 6 : 4
-    const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: literal })
-    let open = false
-    let closed = false
+    const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: lookUpLiteral })
+    let isOpen = false
+    let isClosed = false
     const close = () => {
-      if (closed) return
-      closed = true
+      if (isClosed) return
+      isClosed = true
       socket.close()
     }
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      if (closed) return
-      if (open) return on.error(toNetworkError(error))
+      if (isClosed) return
+      if (isOpen) return on.error(toNetworkError(error))
       close()
       resolve(err(toNetworkError(error)))
     })
     socket.on("message", (bytes, from) => {
-      if (!closed) on.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
+      if (!isClosed) on.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
     })
-    const listening = () => {
-      open = true
+    const onListening = () => {
+      isOpen = true
       const local = socket.address()
       const port: BoundUdpSocket = {
         local: { address: local.address, port: local.port },
         send(bytes, to) {
-          if (closed) return
+          if (isClosed) return
           const validationError = validateEndpoint(to)
           if (validationError !== undefined) return queueMicrotask(() => on.error(validationError))
           const address = version === 6 && isIPv4(to.address) ? `::ffff:${to.address}` : to.address
           try {
             // Copy the bytes, because the send is asynchronous and the caller may reuse its buffer.
             socket.send(Buffer.from(bytes), to.port, address, (error) => {
-              if (error !== null && !closed) on.error(toNetworkError(error))
+              if (error !== null && !isClosed) on.error(toNetworkError(error))
             })
           } catch (error) {
             queueMicrotask(() => on.error(toNetworkError(error)))
@@ -50,7 +50,7 @@ export const openUdp: Network["openUdp"] = (at, on) =>
       resolve(ok(port))
     }
     try {
-      socket.bind({ port: at.port, address: at.address }, listening)
+      socket.bind({ port: at.port, address: at.address }, onListening)
     } catch (error) {
       close()
       resolve(err(toNetworkError(error)))
@@ -58,14 +58,14 @@ export const openUdp: Network["openUdp"] = (at, on) =>
   })
 
 /** A synchronous `lookup` that accepts only IP addresses, so that datagrams stay in order. */
-function literal(
+function lookUpLiteral(
   address: string,
   _options: unknown,
-  found: (error: NodeJS.ErrnoException | null, address: string, family: number) => void,
+  callback: (error: NodeJS.ErrnoException | null, address: string, family: number) => void,
 ): void {
-  if (isIPv4(address)) return found(null, address, 4)
-  if (isIPv6(address)) return found(null, address, 6)
-  found(Object.assign(new Error(`${address} is not an IP address`), { code: "EINVAL" }), "", 0)
+  if (isIPv4(address)) return callback(null, address, 4)
+  if (isIPv6(address)) return callback(null, address, 6)
+  callback(Object.assign(new Error(`${address} is not an IP address`), { code: "EINVAL" }), "", 0)
 }
 
 /** Returns an error for an invalid address or port. Node would resolve names and wrap some ports. */

@@ -18,9 +18,9 @@ export class RunQueue {
   /** The queued starts, exits and stops. They run before messages, so that a shutdown is fast under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
-  #armed = false
+  #isArmed = false
   #sliceEndsMs = 0
-  #sliceOver = false
+  #isSliceOver = false
   #checkedMs = 0
   #untilCheck = 1
 
@@ -37,7 +37,7 @@ export class RunQueue {
   }
 
   #add(runnable: Runnable, lane: Fifo<Runnable>): void {
-    if (this.#environment.interleave === true) {
+    if (this.#environment.shouldInterleave === true) {
       this.#environment.immediate(() => {
         runnable.run()
         this.#flush()
@@ -59,34 +59,34 @@ export class RunQueue {
    * read only every few messages unless they are slow.
    */
   mayContinue(): boolean {
-    if (this.#environment.interleave === true || this.#sliceOver) return false
+    if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false
     if (--this.#untilCheck > 0) return true
     const nowMs = this.#environment.clock.monotonicMs()
     this.#untilCheck = nowMs - this.#checkedMs > slowMs ? 1 : checkEvery
     this.#checkedMs = nowMs
-    this.#sliceOver = nowMs >= this.#sliceEndsMs
-    return !this.#sliceOver
+    this.#isSliceOver = nowMs >= this.#sliceEndsMs
+    return !this.#isSliceOver
   }
 
   #arm(): void {
-    if (this.#armed) return
-    this.#armed = true
+    if (this.#isArmed) return
+    this.#isArmed = true
     this.#environment.immediate(() => this.#drain())
   }
 
   #drain(): void {
     this.#checkedMs = this.#environment.clock.monotonicMs()
     this.#sliceEndsMs = this.#checkedMs + sliceMs
-    this.#sliceOver = false
+    this.#isSliceOver = false
     this.#untilCheck = 1
     do (this.#lifecycle.shift() ?? this.#ready.shift())?.run()
-    while (this.#waiting() && this.mayContinue())
+    while (this.#hasWork() && this.mayContinue())
     this.#flush()
-    this.#armed = false
-    if (this.#waiting() || this.#afterSlice.length > 0) this.#arm()
+    this.#isArmed = false
+    if (this.#hasWork() || this.#afterSlice.length > 0) this.#arm()
   }
 
-  #waiting(): boolean {
+  #hasWork(): boolean {
     return this.#lifecycle.length > 0 || this.#ready.length > 0
   }
 

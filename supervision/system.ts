@@ -28,7 +28,7 @@ export interface System {
    */
   spawn<C, S, M>(child: ChildSpec<C, S, M>): ActorRef<M>
   send<M>(to: ActorRef<M>, message: M): void
-  ask<M, R>(to: ActorRef<M>, make: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<ActorTreeNode>
   /** Converts a reference for nact's `dispatch`, `query`, `stop` and `spawn`. */
@@ -55,12 +55,12 @@ export function startSystem(options: SystemOptions): System {
   return {
     spawn: (child) => kernel.spawn(kernel.guardian, child),
     send: (to, message) => kernel.deliver(to, message, false),
-    ask: (to, make, timeoutMs) => kernel.ask("/", to, make, timeoutMs, asks),
-    snapshot: () => kernel.guardian.subtree(0, undefined),
+    ask: (to, createRequest, timeoutMs) => kernel.ask("/", to, createRequest, timeoutMs, asks),
+    snapshot: () => kernel.guardian.snapshotTree(0, undefined),
     nactRef: (to) => kernel.nact.ref(to),
     kill: (path, reason = "killed") => kernel.kill(path, reason),
-    counters: () => kernel.totals().counters,
-    deadLetters: () => kernel.totals().deadLetters,
+    counters: () => kernel.sumCounters().counters,
+    deadLetters: () => kernel.sumCounters().deadLetters,
     async stop() {
       kernel.guardian.end("normal")
       await exited

@@ -59,7 +59,7 @@ export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
       const host = new ThreadHost(kernel, thread)
       const actor = { ...spec.actor, start: () => host.start(cell), stop: () => host.stop() }
       const cell = new ThreadCell(kernel, parent, { ...spec, actor }, host)
-      return kernel.adopt(cell)
+      return kernel.register(cell)
     },
   })
 }
@@ -77,19 +77,19 @@ class ThreadCell extends ActorCell {
     return { thread: this.spec.id, path: this.location, uid: this.uid }
   }
 
-  override accept(message: unknown, urgent: boolean): void {
+  override accept(message: unknown, isUrgent: boolean): void {
     const { link } = this.#host
-    if (link === undefined || this.isEnding) super.accept(message, urgent)
-    else link.send(this.ref(), message, urgent)
+    if (link === undefined || this.isEnding) super.accept(message, isUrgent)
+    else link.send(this.ref(), message, isUrgent)
   }
 
   override kill(reason: string): void {
     if (!this.#host.terminate(reason)) super.kill(reason)
   }
 
-  override async subtree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
+  override async snapshotTree(restarts: number, lastError: string | undefined): Promise<ActorTreeNode> {
     const inside = await this.#host.snapshot()
-    const own = await super.subtree(restarts, lastError)
+    const own = await super.snapshotTree(restarts, lastError)
     if (inside !== undefined) return omitUndefined({ ...inside, restarts, lastError: lastError ?? inside.lastError })
     return { ...own, status: this.phase === "running" ? "unreachable" : own.status, thread: this.spec.id }
   }
@@ -98,7 +98,7 @@ class ThreadCell extends ActorCell {
     this.#host.terminate("stopped while starting")
   }
 
-  protected override stopLimitMs(): number {
+  protected override getStopTimeoutMs(): number {
     return this.spec.shutdownMs + terminateMs + 1_000
   }
 }
@@ -112,11 +112,11 @@ class ThreadHost {
   /** Cancels a start that has not created its worker yet. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
-  #ready: ((outcome: Exit | undefined) => void) | undefined
+  #resolveStart: ((outcome: Exit | undefined) => void) | undefined
   #onStopped: (() => void) | undefined
   #exit: Exit | undefined
   /** True once the worker has called `serveThread`. */
-  #loaded = false
+  #isLoaded = false
   /** The reason for the worker's termination or crash. */
   #reason: string | undefined
   #ended: Exit | undefined
@@ -161,7 +161,7 @@ class ThreadHost {
     cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
     worker.on("message", (batch: readonly ThreadEnvelope[]) => {
       this.#silentMs = 0
-      link.received(batch)
+      link.receiveBatch(batch)
     })
     worker.on("messageerror", (error) => this.terminate(`message from the thread: ${describeThrown(error)}`))
     worker.on("error", (error) => {
@@ -170,7 +170,7 @@ class ThreadHost {
     worker.on("exit", (code) => this.#finish(`thread exited with code ${code}`))
     this.#ping()
     const failed = await new Promise<Exit | undefined>((resolve) => {
-      this.#ready = resolve
+      this.#resolveStart = resolve
     })
     if (failed !== undefined) throw new Error(failed.error ?? "thread ended while starting")
   }
@@ -221,7 +221,7 @@ class ThreadHost {
       void exited.then(() => hung.delete(exited))
       this.#finish("the thread did not exit")
     })
-    if (this.#loaded) void worker.terminate()
+    if (this.#isLoaded) void worker.terminate()
     return true
   }
 
@@ -242,12 +242,12 @@ class ThreadHost {
   #onControl(message: ThreadControl): void {
     switch (message.kind) {
       case "hello":
-        this.#loaded = true
+        this.#isLoaded = true
         if (this.#reason !== undefined) void this.#worker?.terminate()
         this.#silentLimitMs = this.#thread.liveness.silentMs
         return
       case "ready":
-        return this.#ready?.(undefined)
+        return this.#resolveStart?.(undefined)
       case "pong":
         this.#count(message)
         return
@@ -266,7 +266,7 @@ class ThreadHost {
     if (this.#cell === undefined) return
     // The thread's root is the same actor as our cell, which is counted here.
     const actors = Math.max(0, counted.counters.actors - 1)
-    this.#kernel.counted.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
+    this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }
 
   /**
@@ -302,9 +302,9 @@ class ThreadHost {
     if (this.#kernel.threads.get(cell.location) === this.link) this.#kernel.threads.delete(cell.location)
     this.#kernel.retire(cell.uid)
     if (this.#onStopped !== undefined) this.#onStopped()
-    else if (cell.phase === "starting") this.#ready?.(exit)
+    else if (cell.phase === "starting") this.#resolveStart?.(exit)
     else cell.end(exit.reason === "normal" ? "normal" : "crash", exit.error)
-    this.#ready?.(exit)
+    this.#resolveStart?.(exit)
     this.link?.close(exit)
   }
 }

@@ -18,10 +18,10 @@ export type ThreadEnvelope =
       readonly kind: "message"
       readonly to: ActorRef<never>
       readonly message: unknown
-      readonly urgent: boolean
+      readonly isUrgent: boolean
     }
   | { readonly kind: "credit"; readonly count: number }
-  | { readonly kind: "watch"; readonly id: number; readonly target: ActorRef<never>; readonly early: boolean }
+  | { readonly kind: "watch"; readonly id: number; readonly target: ActorRef<never>; readonly isEarly: boolean }
   | { readonly kind: "unwatch"; readonly id: number }
   | { readonly kind: "exit"; readonly id: number; readonly exit: Exit }
   | { readonly kind: "request"; readonly id: number; readonly request: Request }
@@ -53,28 +53,28 @@ export class ThreadPort implements ThreadLink {
   #credit = window
   #unacknowledged = 0
   #id = 0
-  #closed: Exit | undefined
+  #exit: Exit | undefined
 
   constructor(options: ThreadPortOptions) {
     this.#options = options
   }
 
-  send(to: ActorRef<never>, message: unknown, urgent: boolean): void {
+  send(to: ActorRef<never>, message: unknown, isUrgent: boolean): void {
     const { kernel } = this.#options
-    if (this.#closed !== undefined) return kernel.deadLetter(to, message, "no-such-actor")
-    if (this.#credit <= (urgent ? 0 : reserve)) return kernel.deadLetter(to, message, "thread-busy")
+    if (this.#exit !== undefined) return kernel.deadLetter(to, message, "no-such-actor")
+    if (this.#credit <= (isUrgent ? 0 : reserve)) return kernel.deadLetter(to, message, "thread-busy")
     this.#credit--
-    this.#enqueue({ kind: "message", to, message, urgent })
+    this.#enqueue({ kind: "message", to, message, isUrgent })
   }
 
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, early: boolean): Cancel {
-    if (this.#closed !== undefined) {
+  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): Cancel {
+    if (this.#exit !== undefined) {
       onExit({ path: target.path, uid: target.uid, reason: "gone" })
       return () => {}
     }
     const id = ++this.#id
     this.#watches.set(id, (exit) => onExit(exit.path === "" ? { ...exit, path: target.path, uid: target.uid } : exit))
-    this.#enqueue({ kind: "watch", id, target, early })
+    this.#enqueue({ kind: "watch", id, target, isEarly })
     return () => {
       if (this.#watches.delete(id)) this.#enqueue({ kind: "unwatch", id })
     }
@@ -89,7 +89,7 @@ export class ThreadPort implements ThreadLink {
     return (await this.#request({ kind: "snapshot" })) as ActorTreeNode | undefined
   }
 
-  received(batch: readonly ThreadEnvelope[]): void {
+  receiveBatch(batch: readonly ThreadEnvelope[]): void {
     for (const envelope of batch) this.#receive(envelope)
     if (this.#unacknowledged < window / 4) return
     this.#enqueue({ kind: "credit", count: this.#unacknowledged })
@@ -98,13 +98,13 @@ export class ThreadPort implements ThreadLink {
 
   /** Sends a control message immediately, so that a pong does not wait for the end of the time slice. */
   control(message: ThreadControl): void {
-    if (this.#closed === undefined) this.#options.post([message])
+    if (this.#exit === undefined) this.#options.post([message])
   }
 
   /** Closes the channel after the thread has exited, and fails all pending messages, watches and requests. */
   close(exit: Exit): void {
-    if (this.#closed !== undefined) return
-    this.#closed = exit
+    if (this.#exit !== undefined) return
+    this.#exit = exit
     for (const envelope of this.#out) {
       if (envelope.kind === "message") this.#options.kernel.deadLetter(envelope.to, envelope.message, "stopped")
     }
@@ -148,23 +148,23 @@ export class ThreadPort implements ThreadLink {
     switch (envelope.kind) {
       case "message":
         this.#unacknowledged++
-        return kernel.deliver(envelope.to, envelope.message, envelope.urgent)
+        return kernel.deliver(envelope.to, envelope.message, envelope.isUrgent)
       case "credit":
         this.#credit += envelope.count
         return
       case "watch": {
         const { id } = envelope
-        let fired = false
+        let hasFired = false
         const cancel = kernel.watch(
           envelope.target,
           (exit) => {
-            fired = true
+            hasFired = true
             this.#watchedByPeer.delete(id)
             this.#enqueue({ kind: "exit", id, exit })
           },
-          envelope.early,
+          envelope.isEarly,
         )
-        if (!fired) this.#watchedByPeer.set(id, cancel)
+        if (!hasFired) this.#watchedByPeer.set(id, cancel)
         return
       }
       case "unwatch":
@@ -177,7 +177,9 @@ export class ThreadPort implements ThreadLink {
         return onExit?.(envelope.exit)
       }
       case "request":
-        void this.#answer(envelope.request).then((value) => this.#enqueue({ kind: "reply", id: envelope.id, value }))
+        void this.#handleRequest(envelope.request).then((value) =>
+          this.#enqueue({ kind: "reply", id: envelope.id, value }),
+        )
         return
       case "reply": {
         const reply = this.#requests.get(envelope.id)
@@ -194,13 +196,13 @@ export class ThreadPort implements ThreadLink {
     }
   }
 
-  #answer(request: Request): Promise<unknown> {
+  #handleRequest(request: Request): Promise<unknown> {
     if (request.kind === "snapshot") return this.#options.snapshot()
     return this.#options.kernel.kill(request.path, request.reason)
   }
 
   #request(request: Request): Promise<unknown> {
-    if (this.#closed !== undefined) return Promise.resolve(undefined)
+    if (this.#exit !== undefined) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       const id = ++this.#id
       this.#requests.set(id, resolve)
@@ -209,7 +211,7 @@ export class ThreadPort implements ThreadLink {
   }
 
   #enqueue(envelope: ThreadEnvelope): void {
-    if (this.#closed !== undefined) return
+    if (this.#exit !== undefined) return
     if (this.#out.length === 0) this.#options.kernel.queue.afterSlice(() => this.flush())
     this.#out.push(envelope)
   }

@@ -42,25 +42,25 @@ export function serveThread<Config, State, Message>(
     config,
     restart: "temporary",
     shutdownMs,
-    create: (kernel, parent, spec) => kernel.adopt(new ActorCell(kernel, parent, spec, path, uid)),
+    create: (kernel, parent, spec) => kernel.register(new ActorCell(kernel, parent, spec, path, uid)),
   }
   const link = new ThreadPort({
     kernel,
     post: (batch) => port.postMessage(batch),
-    snapshot: () => root.subtree(0, undefined),
+    snapshot: () => root.snapshotTree(0, undefined),
     control(message: ThreadControl) {
-      if (message.kind === "ping") link.control({ kind: "pong", counted: kernel.totals() })
+      if (message.kind === "ping") link.control({ kind: "pong", counted: kernel.sumCounters() })
       else if (message.kind === "stop") root.end("normal")
     },
   })
-  kernel.uplink = { link, realm: path }
-  port.on("message", (batch: readonly ThreadEnvelope[]) => link.received(batch))
+  kernel.uplink = { link, rootPath: path }
+  port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
   link.control({ kind: "hello" })
   const family = new ChildSupervisor(kernel.guardian)
   kernel.guardian.family = family
   const root = family.add({ ...spec, ready: () => link.control({ kind: "ready" }) })
   root.watch((exit) => {
     link.flush()
-    link.control({ kind: "ended", exit, counted: kernel.totals() })
+    link.control({ kind: "ended", exit, counted: kernel.sumCounters() })
   })
 }

@@ -10,10 +10,10 @@ export async function snapshotActor(
   lastError: string | undefined,
 ): Promise<ActorTreeNode> {
   const children: Promise<ActorTreeNode>[] = []
-  for (const child of cell.family?.members() ?? []) {
+  for (const child of cell.family?.listChildren() ?? []) {
     const { spec, restarts, lastError } = child
-    if (child.cell !== undefined) children.push(child.cell.subtree(restarts, lastError))
-    else children.push(Promise.resolve(restartingNode(cell, spec, restarts, lastError)))
+    if (child.cell !== undefined) children.push(child.cell.snapshotTree(restarts, lastError))
+    else children.push(Promise.resolve(snapshotRestartingChild(cell, spec, restarts, lastError)))
   }
   const { mailbox } = cell
   return omitUndefined({
@@ -21,7 +21,7 @@ export async function snapshotActor(
     kind: cell.spec.actor.kind,
     thread: cell.kernel.thread,
     uid: cell.uid,
-    status: statusOf[cell.phase],
+    status: statusByPhase[cell.phase],
     mailbox: { length: mailbox.length, capacity: mailbox.capacity, refused: mailbox.refused },
     handled: cell.handled,
     restarts,
@@ -30,7 +30,7 @@ export async function snapshotActor(
   })
 }
 
-const statusOf = {
+const statusByPhase = {
   waiting: "starting",
   starting: "starting",
   running: "running",
@@ -39,7 +39,7 @@ const statusOf = {
 } as const
 
 /** Returns the snapshot of a child that has exited and waits for its restart. */
-function restartingNode(
+function snapshotRestartingChild(
   parent: ActorCell,
   spec: ResolvedChildSpec,
   restarts: number,

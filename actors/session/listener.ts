@@ -120,8 +120,8 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   const { at } = state.config
   const options = {
     ...at,
-    ...(environment.network.tcpListening === true ? { ttl: maxTtl } : {}),
-    ...(at.address === "::" && environment.network.tcpListening === true ? { onlyIpv6: true as const } : {}),
+    ...(environment.network.supportsTcpListening === true ? { ttl: maxTtl } : {}),
+    ...(at.address === "::" && environment.network.supportsTcpListening === true ? { onlyIpv6: true as const } : {}),
   }
   const deviceIndex = deviceIndexOf(state, context)
   const opened = await environment.network.listenTcp(options, {

@@ -25,7 +25,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
   if (sourceAddress !== undefined && familyIn(sourceAddress) !== (family ?? "ipv6")) {
     return err(`source address "${sourceAddress}" is not in the address family of peer ${address}`)
   }
-  if (password !== undefined && network.tcpMd5 !== true) {
+  if (password !== undefined && network.supportsTcpMd5 !== true) {
     return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not supported on this host")
   }
   if (password !== undefined && new TextEncoder().encode(password).length > maxPasswordOctets) {
@@ -34,7 +34,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
   if (password !== undefined && authentication !== undefined) {
     return err("a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them")
   }
-  if (authentication !== undefined && network.tcpAo !== true) {
+  if (authentication !== undefined && network.supportsTcpAo !== true) {
     return err(
       "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO",
     )
@@ -52,7 +52,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
     return err("a passive session needs a listen port")
   }
   const bound = device ?? vrf
-  if ((bound !== undefined || ttlSecurityHops !== undefined) && network.tcpRouting !== true) {
+  if ((bound !== undefined || ttlSecurityHops !== undefined) && network.supportsTcpRouting !== true) {
     return err(
       "an interface, a VRF or TTL security is configured, but this host does not support the TCP socket options",
     )

@@ -40,7 +40,7 @@ export function loseExclusively(
 function setWeight(cluster: DevCluster, lostNode: string, { nice, shares }: Weight): void {
   const { layout, processes } = cluster
   const controlPlane = [layout.controlPlane, ...layout.nodes].flatMap(({ name }) =>
-    name === lostNode ? [] : cluster.controlPlaneOn(name),
+    name === lostNode ? [] : cluster.listControlPlanePrograms(name),
   )
   // Each program of the control plane has an autogroup of its own (sched(7)). The clients are in the autogroup of this process.
   for (const pid of [process.pid, ...controlPlane.map(({ name }) => processes.pid(name))])

@@ -49,7 +49,9 @@ export async function moveEtcdLeader(cluster: DevCluster, to: Host): Promise<voi
 /** Stops the kube-controller-managers of these hosts until another one leads. */
 export async function moveManagerAway(cluster: DevCluster, from: readonly Host[]): Promise<void> {
   const names = from.map(({ name }) => name)
-  const managers = names.flatMap((name) => cluster.controlPlaneOn(name)).filter(({ name }) => name.endsWith("manager"))
+  const managers = names
+    .flatMap((name) => cluster.listControlPlanePrograms(name))
+    .filter(({ name }) => name.endsWith("manager"))
   for (const { name } of managers) await cluster.processes.kill(name)
   await cluster.kubectl(["delete", ...managerLease])
   await pollUntil(

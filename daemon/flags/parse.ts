@@ -63,7 +63,7 @@ export function parseFlags(
     if (flag.kind === "number" && !/^\d{1,9}$/.test(value)) {
       return err(`invalid value ${JSON.stringify(value)} for ${source}: must be a whole number`)
     }
-    if (flag.kind === "boolean" && booleanOf(value) === undefined) {
+    if (flag.kind === "boolean" && parseBoolean(value) === undefined) {
       return err(`invalid value ${JSON.stringify(value)} for ${source}: must be true or false`)
     }
     values.set(flag.name, value)
@@ -76,19 +76,19 @@ export function parseFlags(
   return ok({
     text,
     number: (name) => Number(text(name)),
-    boolean: (name) => booleanOf(text(name)) ?? false,
+    boolean: (name) => parseBoolean(text(name)) ?? false,
   })
 }
 
-function booleanOf(text: string): boolean | undefined {
+function parseBoolean(text: string): boolean | undefined {
   if (["true", "TRUE", "True", "t", "T", "1"].includes(text)) return true
   if (["false", "FALSE", "False", "f", "F", "0"].includes(text)) return false
   return undefined
 }
 
 function suggestFlag(name: string, flags: readonly Flag[]): string {
-  const near = flags.find((flag) => flag.name.startsWith(name) || name.startsWith(flag.name))
-  return near ? ` (did you mean -${near.name}?)` : ""
+  const similar = flags.find((flag) => flag.name.startsWith(name) || name.startsWith(flag.name))
+  return similar ? ` (did you mean -${similar.name}?)` : ""
 }
 
 /** Formats the flags for `--help`, with defaults and environment variables. */

@@ -62,9 +62,9 @@ export function parseTlsSettings(
   curveIds: string,
   minVersion: string,
 ): Result<TlsSettings, string> {
-  const ciphers = cipherSuites === "" ? ok("") : cipherList(cipherSuites)
+  const ciphers = cipherSuites === "" ? ok("") : parseCipherSuites(cipherSuites)
   if (!ciphers.ok) return err(`parsing tls-cipher-suites: ${ciphers.error}`)
-  const ecdhCurve = curveIds === "" ? ok("") : curveList(curveIds)
+  const ecdhCurve = curveIds === "" ? ok("") : parseCurves(curveIds)
   if (!ecdhCurve.ok) return err(`parsing tls-curve-preferences: ${ecdhCurve.error}`)
   const version = Object.hasOwn(versions, minVersion) ? versions[minVersion] : undefined
   if (version === undefined) return err(`parsing tls-min-version: unknown tls version ${quoteGoString(minVersion)}`)
@@ -78,7 +78,7 @@ export function parseTlsSettings(
   )
 }
 
-function cipherList(text: string): Result<string, string> {
+function parseCipherSuites(text: string): Result<string, string> {
   const names: string[] = []
   for (const suite of text.split(",").map((name) => name.trim())) {
     if (!Object.hasOwn(suites, suite)) return err(`Cipher suite ${suite} not supported or doesn't exist`)
@@ -87,11 +87,11 @@ function cipherList(text: string): Result<string, string> {
   return ok([...tls13Suites, ...names.filter((name) => name !== "")].join(":"))
 }
 
-function curveList(text: string): Result<string, string> {
+function parseCurves(text: string): Result<string, string> {
   const ids = text.split(",").map((id) => id.trim())
-  const bad = ids.find((id) => !(/^\d+$/.test(id) && BigInt(id) <= 65_535n))
-  if (bad !== undefined)
-    return err(`invalid curve preference ${quoteGoString(bad)}: must be a numeric CurveID (0-65535)`)
+  const invalid = ids.find((id) => !(/^\d+$/.test(id) && BigInt(id) <= 65_535n))
+  if (invalid !== undefined)
+    return err(`invalid curve preference ${quoteGoString(invalid)}: must be a numeric CurveID (0-65535)`)
   const seen = new Set<number>()
   const names: string[] = []
   for (const id of ids.map(Number)) {

@@ -50,14 +50,14 @@ const sessionPollMs = 2_000
 export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   const { files, hostname, logLevel, debounceMs, query, log, time } = options
   const listeners = new Set<(status: FrrStatus) => void>()
-  let wanted: FrrConfiguration | undefined
+  let desired: FrrConfiguration | undefined
   let extras: string | undefined
   /** The configuration that was last passed to the reloader. */
   let written: { readonly text: string; readonly configuration: FrrConfiguration } | undefined
   let active: FrrConfiguration | undefined
   /** True while a reload of FRR is in progress. */
   let isReloading = false
-  let before: ReloadStatus | undefined = readReloadStatus(files.status)
+  let lastStatus: ReloadStatus | undefined = readReloadStatus(files.status)
   let cancelWrite: (() => void) | undefined
   let cancelRetry: (() => void) | undefined
   let cancelStatusPoll: (() => void) | undefined
@@ -67,12 +67,12 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   let queryError: string | undefined
   let lastPublished: FrrStatus | undefined
 
-  const textOf = (configuration: FrrConfiguration): string =>
+  const render = (configuration: FrrConfiguration): string =>
     renderFrrConf(configuration, omitUndefined({ hostname, logLevel, extras }))
 
-  function changed(): void {
-    if (wanted === undefined || extras === undefined) return
-    if (textOf(wanted) === written?.text) {
+  function scheduleWrite(): void {
+    if (desired === undefined || extras === undefined) return
+    if (render(desired) === written?.text) {
       cancelWrite?.()
       cancelWrite = undefined
       return log.debug("FRR already has this configuration", { action: "ignore config", reason: "same config" })
@@ -84,9 +84,9 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     // A new configuration does not wait for the retry delay of the previous one.
     cancelRetry?.()
     cancelWrite = undefined
-    if (wanted === undefined) return
-    const configuration = wanted
-    const text = textOf(configuration)
+    if (desired === undefined) return
+    const configuration = desired
+    const text = render(configuration)
     const stored = writeFrrConfiguration(files.configuration, text)
     const signalled = stored.ok ? signalReloader(files.pid) : stored
     if (!signalled.ok) {
@@ -105,8 +105,8 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   function pollStatus(): void {
     cancelStatusPoll?.()
     const status = readReloadStatus(files.status)
-    if (status !== undefined && status.written !== before?.written) {
-      before = status
+    if (status !== undefined && status.written !== lastStatus?.written) {
+      lastStatus = status
       onReloaded(status.outcome)
     }
     cancelStatusPoll = time.after(isReloading ? statusPollMs.soon : statusPollMs.later, pollStatus)
@@ -132,22 +132,22 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   async function querySessions(): Promise<void> {
-    const answer = await query(showNeighborsCommand)
-    if (answer.ok)
+    const response = await query(showNeighborsCommand)
+    if (response.ok)
       sessions = new Map(
-        parseFrrNeighbors(answer.value).map(({ at, vrf, session }) => [formatNeighbourId(at, vrf), session]),
+        parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatNeighbourId(at, vrf), session]),
       )
     else {
       sessions = new Map()
-      if (queryError !== answer.error) log.warn("cannot read the session states from FRR", { reason: answer.error })
+      if (queryError !== response.error) log.warn("cannot read the session states from FRR", { reason: response.error })
     }
-    queryError = answer.ok ? undefined : answer.error
+    queryError = response.ok ? undefined : response.error
     publish()
   }
 
   function pollSessions(): void {
-    const needed = listeners.size > 0 && (wanted?.routers.length ?? 0) > 0
-    const queried = needed ? querySessions() : Promise.resolve()
+    const isNeeded = listeners.size > 0 && (desired?.routers.length ?? 0) > 0
+    const queried = isNeeded ? querySessions() : Promise.resolve()
     void queried.then(() => {
       if (cancelSessionPoll !== undefined) cancelSessionPoll = time.after(sessionPollMs, pollSessions)
     })
@@ -155,7 +155,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
 
   function publish(): void {
     const status: FrrStatus = omitUndefined({
-      sessions: queryError === undefined ? sessions : unknownSessions(wanted, queryError),
+      sessions: queryError === undefined ? sessions : listUnknownSessions(desired, queryError),
       announced: new Set(active?.routers.flatMap((router) => listRouterPrefixes(router))),
       problem,
     })
@@ -170,12 +170,12 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     desire(configuration) {
       // Without a file, there is no configuration of a previous run to remove.
       if (configuration === undefined && readOptionalFile(files.configuration) === undefined) return
-      wanted = configuration ?? { routers: [], bfdProfiles: [] }
-      changed()
+      desired = configuration ?? { routers: [], bfdProfiles: [] }
+      scheduleWrite()
     },
     extras(text) {
       extras = text
-      changed()
+      scheduleWrite()
     },
     follow(listener) {
       listeners.add(listener)
@@ -189,9 +189,9 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 }
 
-const unknownSessions = (wanted: FrrConfiguration | undefined, reason: string): ReadonlyMap<string, FrrSession> =>
+const listUnknownSessions = (desired: FrrConfiguration | undefined, reason: string): ReadonlyMap<string, FrrSession> =>
   new Map(
-    wanted?.routers.flatMap(({ vrf, neighbours }) =>
+    desired?.routers.flatMap(({ vrf, neighbours }) =>
       neighbours.map(({ at }) => [
         formatNeighbourId(at, vrf),
         { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,

@@ -18,16 +18,16 @@ const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
 export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log: Log): Promise<void> {
-  const outputOf = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
-    const answer = await query(daemon, command)
-    if (answer.ok) return answer.value
-    log.error(`failed to fetch ${description} from FRR`, { error: answer.error })
+  const fetchOutput = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
+    const response = await query(daemon, command)
+    if (response.ok) return response.value
+    log.error(`failed to fetch ${description} from FRR`, { error: response.error })
     return ""
   }
   const [neighbours, paths, counters] = await Promise.all([
-    outputOf("bgpd", showNeighborsCommand, "BGP neighbors"),
-    outputOf("bfdd", "show bfd peers json", "BFD peers"),
-    outputOf("bfdd", "show bfd peers counters json", "BFD peers counters"),
+    fetchOutput("bgpd", showNeighborsCommand, "BGP neighbors"),
+    fetchOutput("bfdd", "show bfd peers json", "BFD peers"),
+    fetchOutput("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
   exportBgpSessionMetrics(
     to,
@@ -49,24 +49,24 @@ export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log
 
 /** Joins bfdd's separate outputs for states and counters. */
 function parseBfdPeers(states: string, counters: string): readonly BfdSessionCounters[] {
-  const objectsIn = (answer: string) => asArray(parseJson(answer)).filter(isObject)
-  const identity = ({ peer, local, vrf, interface: device, multihop }: JsonObject) =>
+  const parseObjects = (response: string) => asArray(parseJson(response)).filter(isObject)
+  const getSessionKey = ({ peer, local, vrf, interface: device, multihop }: JsonObject) =>
     JSON.stringify([peer, local, vrf, device, multihop])
-  const counted = new Map(objectsIn(counters).map((one) => [identity(one), one]))
-  return objectsIn(states).map((path) => {
-    const count = (name: string): number => asNumber(counted.get(identity(path))?.[name])
+  const counted = new Map(parseObjects(counters).map((counters) => [getSessionKey(counters), counters]))
+  return parseObjects(states).map((path) => {
+    const readCounter = (name: string): number => asNumber(counted.get(getSessionKey(path))?.[name])
     return {
       peer: asString(path["peer"]),
       vrf: asString(path["vrf"]) || "default",
       state: parseFrrSessionState("", asString(path["status"])).bfd ?? "down",
       counters: {
-        controlPacketInput: count("control-packet-input"),
-        controlPacketOutput: count("control-packet-output"),
-        echoPacketInput: count("echo-packet-input"),
-        echoPacketOutput: count("echo-packet-output"),
-        sessionUpEvents: count("session-up"),
-        sessionDownEvents: count("session-down"),
-        notifications: count("zebra-notifications"),
+        controlPacketInput: readCounter("control-packet-input"),
+        controlPacketOutput: readCounter("control-packet-output"),
+        echoPacketInput: readCounter("echo-packet-input"),
+        echoPacketOutput: readCounter("echo-packet-output"),
+        sessionUpEvents: readCounter("session-up"),
+        sessionDownEvents: readCounter("session-down"),
+        notifications: readCounter("zebra-notifications"),
       },
     }
   })
@@ -78,10 +78,10 @@ const daemons: readonly FrrDaemon[] = ["watchfrr", "zebra", "bgpd", "bfdd", "sta
 export function createFrrLivenessHandler(query: FrrQuery): HttpHandler {
   return async ({ path }) => {
     if (path !== "/livez") return undefined
-    const answers = await Promise.all(
-      daemons.map(async (daemon) => ({ daemon, answer: await query(daemon, "show version") })),
+    const responses = await Promise.all(
+      daemons.map(async (daemon) => ({ daemon, response: await query(daemon, "show version") })),
     )
-    const silent = answers.filter(({ answer }) => !answer.ok).map(({ daemon }) => daemon)
+    const silent = responses.filter(({ response }) => !response.ok).map(({ daemon }) => daemon)
     return silent.length === 0 ? textResponse("ok") : textResponse(`not running: ${silent.join(", ")}`, 404)
   }
 }

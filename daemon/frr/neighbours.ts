@@ -40,19 +40,19 @@ function parseSession(neighbour: JsonObject): FrrSession {
     state,
     bfd,
     lastError: asString(neighbour["lastNotificationReason"]) || asString(neighbour["lastResetDueTo"]) || undefined,
-    prefixesSent: families.reduce<number>((sum, one) => sum + asNumber(getObjectAt(one)["sentPrefixCounter"]), 0),
+    prefixesSent: families.reduce<number>((sum, family) => sum + asNumber(getObjectAt(family)["sentPrefixCounter"]), 0),
     messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },
   })
 }
 
 const parseCounts = (stats: JsonObject, direction: "Sent" | "Recv"): FrrMessageCounts => {
-  const count = (name: string): number => asNumber(stats[`${name}${direction}`])
+  const readCounter = (name: string): number => asNumber(stats[`${name}${direction}`])
   return {
-    opens: count("opens"),
-    updates: count("updates"),
-    notifications: count("notifications"),
-    keepalives: count("keepalives"),
-    routeRefreshes: count("routeRefresh"),
-    total: count("total"),
+    opens: readCounter("opens"),
+    updates: readCounter("updates"),
+    notifications: readCounter("notifications"),
+    keepalives: readCounter("keepalives"),
+    routeRefreshes: readCounter("routeRefresh"),
+    total: readCounter("total"),
   }
 }

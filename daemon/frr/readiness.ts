@@ -8,19 +8,19 @@ const maxWaitMs = 30_000
 
 /**
  * Delays readiness until FRR's sessions are established, so that a rolling update never leaves the router without
- * routes. `missing` returns the reason to wait. Once ready, the speaker stays ready.
+ * routes. `getWaitReason` returns the reason to wait. Once ready, the speaker stays ready.
  */
-export function awaitFrrSessions(time: Pick<ClientClock, "monotonicMs">) {
+export function createFrrReadiness(time: Pick<ClientClock, "monotonicMs">) {
   let fromMs: number | undefined
-  let ready = false
+  let isReady = false
   return {
-    isReady: () => ready,
-    missing(sessions: readonly Pick<SessionReport, "name" | "state">[]): string | undefined {
+    isReady: () => isReady,
+    getWaitReason(sessions: readonly Pick<SessionReport, "name" | "state">[]): string | undefined {
       fromMs ??= time.monotonicMs()
       const waitedMs = time.monotonicMs() - fromMs
       const names = sessions.filter(({ state }) => state !== "established").map(({ name }) => name)
-      ready ||= waitedMs >= (names.length === 0 ? minWaitMs : maxWaitMs)
-      return ready ? undefined : `FRR has no BGP session yet${names.length === 0 ? "" : ` with ${names.join(", ")}`}`
+      isReady ||= waitedMs >= (names.length === 0 ? minWaitMs : maxWaitMs)
+      return isReady ? undefined : `FRR has no BGP session yet${names.length === 0 ? "" : ` with ${names.join(", ")}`}`
     },
   }
 }

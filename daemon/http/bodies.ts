@@ -21,60 +21,60 @@ const timeoutMs = 10_000
  */
 export class BodyReader {
   readonly #budgetBytes: number
-  readonly #refused: (reason: "bodies" | "body-late") => void
+  readonly #onRefused: (reason: "bodies" | "body-late") => void
   /** The request bodies that are being read, oldest first. */
-  readonly #readings = new Set<PendingBody>()
+  readonly #pending = new Set<PendingBody>()
   #heldBytes = 0
 
-  constructor(budgetBytes: number, refused: (reason: "bodies" | "body-late") => void) {
+  constructor(budgetBytes: number, onRefused: (reason: "bodies" | "body-late") => void) {
     this.#budgetBytes = budgetBytes
-    this.#refused = refused
+    this.#onRefused = onRefused
   }
 
   /** Returns undefined, and closes the connection, if the body was dropped or the client disconnected. */
   read(request: IncomingMessage): Promise<RequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []
-      const reading: PendingBody = { bytes: 0, drop: () => abort() }
-      const late = setTimeout(() => {
-        this.#refused("body-late")
+      const body: PendingBody = { bytes: 0, drop: () => abort() }
+      const timeout = setTimeout(() => {
+        this.#onRefused("body-late")
         abort()
       }, timeoutMs)
       const release = () => {
-        if (this.#readings.delete(reading)) this.#heldBytes -= reading.bytes
+        if (this.#pending.delete(body)) this.#heldBytes -= body.bytes
       }
       const abort = () => {
-        clearTimeout(late)
+        clearTimeout(timeout)
         parts.length = 0
         release()
         resolve(undefined)
         request.destroy()
       }
-      this.#readings.add(reading)
+      this.#pending.add(body)
       request.on("data", (part: Buffer) => {
-        if (!this.#readings.has(reading)) return
+        if (!this.#pending.has(body)) return
         parts.push(part)
-        reading.bytes += part.length
+        body.bytes += part.length
         this.#heldBytes += part.length
-        this.#enforceBudget(reading)
+        this.#enforceBudget(body)
       })
       request.on("end", () => {
-        clearTimeout(late)
-        if (!this.#readings.has(reading)) return
-        reading.drop = undefined
+        clearTimeout(timeout)
+        if (!this.#pending.has(body)) return
+        body.drop = undefined
         resolve({ text: Buffer.concat(parts).toString(), release })
       })
       request.on("error", () => undefined)
       request.on("close", () => {
-        if (reading.drop !== undefined) abort()
+        if (body.drop !== undefined) abort()
       })
     })
   }
 
   #enforceBudget(newest: PendingBody): void {
     while (this.#heldBytes > this.#budgetBytes) {
-      const oldest = [...this.#readings].find(({ drop }) => drop !== undefined) ?? newest
-      this.#refused("bodies")
+      const oldest = [...this.#pending].find(({ drop }) => drop !== undefined) ?? newest
+      this.#onRefused("bodies")
       oldest.drop?.()
     }
   }

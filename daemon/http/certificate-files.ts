@@ -35,13 +35,13 @@ export interface CertificateWatcher {
 const everyMs = 10_000
 
 /**
- * Calls `changed` for each new key pair, and for the first one if `known` is undefined. Polls every ten seconds,
+ * Calls `onChange` for each new key pair, and for the first one if `known` is undefined. Polls every ten seconds,
  * because file watches miss kubelet's symlink swaps. An unusable pair is logged once and ignored.
  */
 export function watchCertificateFiles(
   directory: string,
   known: KeyPair | undefined,
-  changed: (pair: KeyPair) => void,
+  onChange: (pair: KeyPair) => void,
   log: Log,
   intervalMs = everyMs,
 ): CertificateWatcher {
@@ -51,11 +51,11 @@ export function watchCertificateFiles(
     const read = readCertificateFiles(directory)
     if (!read.ok) {
       if (read.error !== lastLoggedError) {
-        const holds =
+        const consequence =
           current === undefined
             ? "the port stays closed until the files are valid"
             : "the previous certificate stays in use"
-        log.warn(`${read.error}; ${holds}`, { op: "certificates" })
+        log.warn(`${read.error}; ${consequence}`, { op: "certificates" })
       }
       lastLoggedError = read.error
       return
@@ -64,7 +64,7 @@ export function watchCertificateFiles(
     const pair = read.value
     if (current?.cert === pair.cert && current.key.equals(pair.key.reveal())) return
     current = pair
-    changed(pair)
+    onChange(pair)
   }
   const timer = setInterval(poll, intervalMs)
   timer.unref()

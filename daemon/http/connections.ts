@@ -11,7 +11,7 @@ interface Connection {
   readonly socket: Socket
   readonly source: string
   /** The number of complete requests that are being handled. */
-  answering: number
+  activeRequests: number
 }
 
 /**
@@ -20,19 +20,19 @@ interface Connection {
  */
 export class ConnectionLimiter {
   readonly #limits: ConnectionLimits
-  readonly #refused: (reason: "connections" | "connections-of-source") => void
+  readonly #onRefused: (reason: "connections" | "connections-of-source") => void
   /** The open connections by their endpoints, oldest first. */
   readonly #open = new Map<unknown, Connection>()
 
-  constructor(limits: ConnectionLimits, refused: (reason: "connections" | "connections-of-source") => void) {
+  constructor(limits: ConnectionLimits, onRefused: (reason: "connections" | "connections-of-source") => void) {
     this.#limits = limits
-    this.#refused = refused
+    this.#onRefused = onRefused
   }
 
   add(socket: Socket): void {
     const source = socket.remoteAddress ?? ""
-    const key = keyOf(socket)
-    const connection = { socket, source, answering: 0 }
+    const key = getConnectionKey(socket)
+    const connection = { socket, source, activeRequests: 0 }
     this.#open.set(key, connection)
     socket.once("close", () => {
       if (this.#open.get(key) === connection) this.#open.delete(key)
@@ -40,18 +40,18 @@ export class ConnectionLimiter {
     // Only the owner of this process can open the Unix socket, so it has no limit.
     if (source === "") return
     const all = [...this.#open.values()]
-    const own = all.filter((one) => one.source === source)
-    if (own.length > this.#limits.perSource) return this.#evict(own, connection, "connections-of-source")
-    if (all.length > this.#limits.total) this.#evict(ofBusiestSource(all), connection, "connections")
+    const ofSource = all.filter((other) => other.source === source)
+    if (ofSource.length > this.#limits.perSource) return this.#evict(ofSource, connection, "connections-of-source")
+    if (all.length > this.#limits.total) this.#evict(selectBusiestSource(all), connection, "connections")
   }
 
   /** Protects the connection from eviction until the returned function is called. */
-  answering(socket: Endpoints): () => void {
-    const connection = this.#open.get(keyOf(socket))
+  protect(socket: Endpoints): () => void {
+    const connection = this.#open.get(getConnectionKey(socket))
     if (connection === undefined) return () => undefined
-    connection.answering++
+    connection.activeRequests++
     return () => {
-      connection.answering--
+      connection.activeRequests--
     }
   }
 
@@ -60,16 +60,16 @@ export class ConnectionLimiter {
   }
 
   #evict(among: readonly Connection[], newest: Connection, reason: "connections" | "connections-of-source"): void {
-    const { socket } = among.find(({ answering }) => answering === 0) ?? newest
-    this.#refused(reason)
+    const { socket } = among.find(({ activeRequests }) => activeRequests === 0) ?? newest
+    this.#onRefused(reason)
     socket.destroy()
   }
 }
 
 /** Returns the connections of the source address that has the most. */
-function ofBusiestSource(all: readonly Connection[]): readonly Connection[] {
+function selectBusiestSource(all: readonly Connection[]): readonly Connection[] {
   const bySource = Map.groupBy(all, ({ source }) => source)
-  return [...bySource.values()].reduce((largest, own) => (own.length > largest.length ? own : largest))
+  return [...bySource.values()].reduce((largest, ofSource) => (ofSource.length > largest.length ? ofSource : largest))
 }
 
 type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
@@ -78,7 +78,7 @@ type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
  * Identifies a connection by its endpoints, because TLS and HTTP/2 wrap the socket object. A Unix socket is its own
  * key.
  */
-const keyOf = (socket: Endpoints): unknown => {
+const getConnectionKey = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket
   return remoteAddress === undefined ? socket : `${remoteAddress} ${remotePort} ${localAddress}`
 }

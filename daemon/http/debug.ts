@@ -12,12 +12,12 @@ export const createActorsHandler =
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. It needs the debug socket and `--debug-kill`. */
 export const createKillHandler =
-  (system: System, allowed: boolean): HttpHandler =>
+  (system: System, isAllowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
-    if (!allowed) return textResponse("killing actors needs the debug socket and --debug-kill", 403)
+    if (!isAllowed) return textResponse("killing actors needs the debug socket and --debug-kill", 403)
     const target = query.get("path") ?? ""
-    const killed = await system.kill(target, "killed by request")
-    return killed ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)
+    const wasKilled = await system.kill(target, "killed by request")
+    return wasKilled ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)
   }

@@ -43,24 +43,24 @@ export async function openMetricsPort({
   time = systemClock,
   ...port
 }: MetricsPort): Promise<Result<HttpServer, string>> {
-  const pair = certDirectory === "" ? await selfSigned(time) : readCertificateFiles(certDirectory)
+  const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
   const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
   const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
-  const renewed = (pair: KeyPair) => {
+  const onRenewed = (pair: KeyPair) => {
     server.use(pair)
     port.log.info("loaded a new certificate for /metrics", { op: "certificates", directory: certDirectory })
   }
-  const followed =
+  const watcher =
     certDirectory === ""
-      ? renewSelfSigned(pair.value, renewed, port.log, time)
-      : watchCertificateFiles(certDirectory, pair.value, renewed, port.log)
+      ? renewSelfSigned(pair.value, onRenewed, port.log, time)
+      : watchCertificateFiles(certDirectory, pair.value, onRenewed, port.log)
   return ok({
     ...server,
     async close() {
-      await followed.stop()
+      await watcher.stop()
       await server.close()
     },
   })
@@ -81,7 +81,7 @@ function renewSelfSigned(
     for (; !stopped.signal.aborted; await sleep(time, validityCheckMs, stopped.signal)) {
       const nowMs = time.wallMs()
       if (certificate.validFromDate.getTime() <= nowMs && nowMs < certificate.validToDate.getTime() - dayMs) continue
-      const pair = await selfSigned(time)
+      const pair = await issueSelfSigned(time)
       if (pair.ok) {
         certificate = new X509Certificate(pair.value.cert)
         onRenewed(pair.value)
@@ -92,7 +92,7 @@ function renewSelfSigned(
   return { stop: async () => stopped.abort() }
 }
 
-async function selfSigned(time: ClientClock): Promise<Result<KeyPair, string>> {
+async function issueSelfSigned(time: ClientClock): Promise<Result<KeyPair, string>> {
   try {
     return ok(await issueSelfSignedInSubprocess(time.wallMs()))
   } catch (error) {

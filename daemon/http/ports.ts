@@ -18,18 +18,18 @@ export class HttpPorts {
     this.#log = log
   }
 
-  /** Opens a port in the background, and retries after failures. Calls `opened` each time the port has been opened. */
+  /** Opens a port in the background, and retries after failures. Calls `onOpened` each time the port has been opened. */
   keepOpen(
     name: string,
     open: () => Promise<Result<HttpServer, string>>,
-    opened?: (server: HttpServer) => void,
+    onOpened?: (server: HttpServer) => void,
   ): HttpPort {
-    const port = new HttpPort(name, { open, opened }, this.#log)
+    const port = new HttpPort(name, { open, onOpened }, this.#log)
     this.#ports.set(name, port)
     return port
   }
 
-  metrics(to: MetricsExporter): void {
+  exportMetrics(to: MetricsExporter): void {
     const ports = [...this.#ports]
     to.gauge(
       "troupe_port_open",
@@ -54,7 +54,7 @@ export class HttpPorts {
 
 interface Opening {
   readonly open: () => Promise<Result<HttpServer, string>>
-  readonly opened: ((server: HttpServer) => void) | undefined
+  readonly onOpened: ((server: HttpServer) => void) | undefined
 }
 
 /** One port, which is retried until it is open. */
@@ -65,7 +65,7 @@ export class HttpPort {
   #server: HttpServer | undefined
   #retry: NodeJS.Timeout | undefined
   #lastLoggedError = ""
-  #closed = false
+  #isClosed = false
 
   constructor(name: string, opening: Opening, log: Log) {
     this.#name = name
@@ -80,26 +80,26 @@ export class HttpPort {
   }
 
   async close(): Promise<void> {
-    this.#closed = true
+    this.#isClosed = true
     clearTimeout(this.#retry)
     await this.#server?.close()
   }
 
   async #open(): Promise<void> {
-    const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
+    const onOpened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
     // Issuing a certificate can take a minute, and `close` does not wait for that.
-    if (this.#closed) return opened.ok ? opened.value.close() : undefined
-    if (opened.ok) {
-      this.#server = opened.value
-      this.#opening.opened?.(opened.value)
+    if (this.#isClosed) return onOpened.ok ? onOpened.value.close() : undefined
+    if (onOpened.ok) {
+      this.#server = onOpened.value
+      this.#opening.onOpened?.(onOpened.value)
       return
     }
-    if (opened.error !== this.#lastLoggedError)
-      this.#log.error(`cannot open the ${this.#name} port: ${opened.error}; retrying`, {
+    if (onOpened.error !== this.#lastLoggedError)
+      this.#log.error(`cannot open the ${this.#name} port: ${onOpened.error}; retrying`, {
         op: "ports",
         port: this.#name,
       })
-    this.#lastLoggedError = opened.error
+    this.#lastLoggedError = onOpened.error
     this.#retry = setTimeout(() => void this.#open(), retryMs)
   }
 }

@@ -29,11 +29,14 @@ type ValueType = readonly [type: string, unit: string]
 /** Encodes a profile for `go tool pprof` (profile.proto), without compression. */
 export function encodeProfile(profile: PprofProfile): Uint8Array {
   const stringTable = new pprof.StringTable()
-  const valueType = ([type, unit]: ValueType) => ({ type: stringTable.dedup(type), unit: stringTable.dedup(unit) })
+  const encodeValueType = ([type, unit]: ValueType) => ({
+    type: stringTable.dedup(type),
+    unit: stringTable.dedup(unit),
+  })
   const encoded = new pprof.Profile({
     stringTable,
-    sampleType: profile.valueTypes.map(valueType),
-    periodType: valueType(profile.periodType),
+    sampleType: profile.valueTypes.map(encodeValueType),
+    periodType: encodeValueType(profile.periodType),
     period: profile.period,
     timeNanos: profile.startNs,
     durationNanos: profile.durationNs,

@@ -32,36 +32,36 @@ export async function startProfiling(): Promise<ProfilingServer> {
   const session = new Session()
   session.connect()
   await session.post("HeapProfiler.startSampling", { samplingInterval: heapPeriodBytes })
-  let busy = false
+  let isProfiling = false
   const handler: HttpHandler = async ({ path, query }) => {
     if (path === "/debug/pprof/" || path === "/debug/pprof") return textResponse("profile?seconds=30\nheap")
-    if (path === "/debug/pprof/heap") return binary(await heapProfile(session))
+    if (path === "/debug/pprof/heap") return toProfileResponse(await readHeapProfile(session))
     if (path !== "/debug/pprof/profile") return undefined
     const seconds = Number(query.get("seconds") ?? "30")
     if (!(seconds > 0 && seconds <= maxSeconds)) return textResponse(`seconds must be 1 to ${maxSeconds}`, 400)
-    if (busy) return textResponse("Could not enable CPU profiling: cpu profiling already in use", 500)
-    busy = true
+    if (isProfiling) return textResponse("Could not enable CPU profiling: cpu profiling already in use", 500)
+    isProfiling = true
     try {
-      return await binary(await cpuProfile(session, seconds * 1000))
+      return await toProfileResponse(await recordCpuProfile(session, seconds * 1000))
     } finally {
-      busy = false
+      isProfiling = false
     }
   }
   return { handler, stop: () => session.disconnect() }
 }
 
-async function binary(profile: PprofProfile): Promise<HandlerResponse> {
+async function toProfileResponse(profile: PprofProfile): Promise<HandlerResponse> {
   const { encodeProfile } = await import("./pprof-format.ts")
   return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
 }
 
-const frameOf = ({ functionName, url, lineNumber }: Runtime.CallFrame): StackFrame => ({
+const toStackFrame = ({ functionName, url, lineNumber }: Runtime.CallFrame): StackFrame => ({
   function: functionName || "(anonymous)",
   file: url.replace(/^file:\/\//, ""),
   line: lineNumber + 1,
 })
 
-async function cpuProfile(session: Session, durationMs: number): Promise<PprofProfile> {
+async function recordCpuProfile(session: Session, durationMs: number): Promise<PprofProfile> {
   const startNs = BigInt(Date.now()) * 1_000_000n
   await session.post("Profiler.enable")
   await session.post("Profiler.setSamplingInterval", { interval: cpuPeriodUs })
@@ -74,17 +74,17 @@ async function cpuProfile(session: Session, durationMs: number): Promise<PprofPr
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const measured = new Map<number, { count: number; us: number }>()
   for (const [i, id] of samples.entries()) {
-    const one = measured.get(id) ?? { count: 0, us: 0 }
-    one.count++
+    const total = measured.get(id) ?? { count: 0, us: 0 }
+    total.count++
     // A sample accounts for the time until the next one.
-    one.us += Math.max(0, timeDeltas[i + 1] ?? 0)
-    measured.set(id, one)
+    total.us += Math.max(0, timeDeltas[i + 1] ?? 0)
+    measured.set(id, total)
   }
   const stacks: StackSample[] = []
   for (const [id, { count, us }] of measured) {
     const frames: StackFrame[] = []
     for (let at = byId.get(id); at !== undefined; at = byId.get(parents.get(at.id) ?? 0))
-      if (at.callFrame.functionName !== "(root)") frames.push(frameOf(at.callFrame))
+      if (at.callFrame.functionName !== "(root)") frames.push(toStackFrame(at.callFrame))
     // As in Go, idle time is left out.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
@@ -101,11 +101,11 @@ async function cpuProfile(session: Session, durationMs: number): Promise<PprofPr
   }
 }
 
-async function heapProfile(session: Session): Promise<PprofProfile> {
+async function readHeapProfile(session: Session): Promise<PprofProfile> {
   const { profile } = await session.post("HeapProfiler.getSamplingProfile")
   const stacks: StackSample[] = []
   const walk = (node: typeof profile.head, above: readonly StackFrame[]): void => {
-    const frames = node.callFrame.functionName === "(root)" ? above : [frameOf(node.callFrame), ...above]
+    const frames = node.callFrame.functionName === "(root)" ? above : [toStackFrame(node.callFrame), ...above]
     if (node.selfSize > 0 && frames.length > 0) stacks.push({ frames, values: [node.selfSize] })
     for (const child of node.children) walk(child, frames)
   }

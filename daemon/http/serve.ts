@@ -24,7 +24,7 @@ export interface RequestHead {
   readonly path: string
   readonly query: URLSearchParams
   /** True if the client uses loopback or a Unix socket. */
-  readonly local: boolean
+  readonly isLocal: boolean
   /** Returns a header by its lower-case name, or an empty string. */
   readonly header: (name: string) => string
 }
@@ -113,17 +113,17 @@ export async function serveHttp(
       refuse("headers")
       send(response, rejection, request)
     }
-    const head = headOf(request)
+    const head = parseHead(request)
     if (head === undefined) return reject(textResponse("bad request", 400))
-    const rejection = refusedByHead(request, head, rules)
+    const rejection = checkHead(request, head, rules)
     if (rejection !== undefined) return reject(rejection)
     const body = hasBody(request) ? await bodies.read(request) : { text: "", release: () => undefined }
     if (body === undefined) return
-    const answered = connections.answering(request.socket)
+    const unprotect = connections.protect(request.socket)
     const result = await dispatch({ ...head, body: body.text }, handlers)
     requests.reserve(response, (result.bytes ?? result.body).length)
     send(response, result)
-    answered()
+    unprotect()
     body.release()
   }
 
@@ -135,12 +135,12 @@ export async function serveHttp(
   const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
   if ("socket" in at) await removeStaleSocket(at.socket)
-  const place = "socket" in at ? at.socket : `${at.host}:${at.port}`
+  const address = "socket" in at ? at.socket : `${at.host}:${at.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
-      resolve(err(`cannot listen on ${place}: ${formatListenError(error)}`)),
+      resolve(err(`cannot listen on ${address}: ${formatListenError(error)}`)),
     )
-    const listening = () => {
+    const onListening = () => {
       server.removeAllListeners("error")
       server.on("error", () => undefined)
       if ("socket" in at) fs.chmodSync(at.socket, 0o600)
@@ -160,12 +160,12 @@ export async function serveHttp(
         }),
       )
     }
-    if ("socket" in at) server.listen(at.socket, listening)
-    else server.listen(at.port, at.host, listening)
+    if ("socket" in at) server.listen(at.socket, onListening)
+    else server.listen(at.port, at.host, onListening)
   })
 }
 
-function headOf(request: http.IncomingMessage): RequestHead | undefined {
+function parseHead(request: http.IncomingMessage): RequestHead | undefined {
   const url = URL.parse(request.url ?? "/", "http://localhost")
   if (!url) return undefined
   const { remoteAddress } = request.socket
@@ -173,7 +173,7 @@ function headOf(request: http.IncomingMessage): RequestHead | undefined {
     method: request.method ?? "GET",
     path: url.pathname,
     query: url.searchParams,
-    local: remoteAddress === undefined || isLoopback(remoteAddress),
+    isLocal: remoteAddress === undefined || isLoopback(remoteAddress),
     header: (name) => String(request.headers[name] ?? ""),
   }
 }
@@ -182,7 +182,7 @@ const hasBody = ({ headers }: http.IncomingMessage): boolean =>
   headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0
 
 /** Rejects a request by its headers, so that an unwanted body is never buffered. */
-function refusedByHead(
+function checkHead(
   request: http.IncomingMessage,
   head: RequestHead,
   rules: RequestBodyPolicy | undefined,
@@ -196,14 +196,14 @@ function refusedByHead(
 }
 
 /** Sends the response. If `unread` has a body, its connection is closed. */
-function send(response: http.ServerResponse, answer: HandlerResponse, unread?: http.IncomingMessage): void {
-  const { status, type, headers, body, bytes } = answer
-  const closing = unread !== undefined && hasBody(unread)
+function send(response: http.ServerResponse, result: HandlerResponse, unread?: http.IncomingMessage): void {
+  const { status, type, headers, body, bytes } = result
+  const shouldClose = unread !== undefined && hasBody(unread)
   // HTTP/2 has no Connection header.
-  if (closing && unread.httpVersionMajor === 1) response.setHeader("connection", "close")
+  if (shouldClose && unread.httpVersionMajor === 1) response.setHeader("connection", "close")
   response.writeHead(status, { "content-type": type ?? "text/plain; charset=utf-8", ...headers })
   response.end(bytes ?? body)
-  if (!closing) return
+  if (!shouldClose) return
   unread.resume()
   const timer = setTimeout(() => unread.destroy(), lingerMs)
   unread.once("close", () => clearTimeout(timer))
@@ -223,8 +223,8 @@ export async function runHandlers(
   request: HandlerRequest,
 ): Promise<HandlerResponse | undefined> {
   for (const handler of handlers) {
-    const found = await handler(request)
-    if (found) return found
+    const response = await handler(request)
+    if (response) return response
   }
   return undefined
 }

@@ -11,13 +11,13 @@ export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSess
   const labels = ["peer", "vrf"]
   // Sessions with the same peer and different source addresses share one label set.
   const byPeer = Map.groupBy(sessions, ({ peer, vrf = "default" }) => `${peer} ${vrf}`)
-  const samples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): MetricSamples =>
+  const toSamples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): MetricSamples =>
     [...byPeer.values()].map((ofPeer) => [[ofPeer[0]?.peer ?? "", ofPeer[0]?.vrf ?? "default"], value(ofPeer)])
   to.gauge(
     "metallb_bfd_session_up",
     "BFD session state (1 is up, 0 is down)",
     labels,
-    samples((ofPeer) => Number(ofPeer.every(({ state }) => state === "up"))),
+    toSamples((ofPeer) => Number(ofPeer.every(({ state }) => state === "up"))),
   )
   const counters = [
     ["control_packet_input", "controlPacketInput", "Number of received BFD control packets"],
@@ -33,6 +33,6 @@ export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSess
       `metallb_bfd_${name}`,
       help,
       labels,
-      samples((ofPeer) => ofPeer.reduce((sum, { counters }) => sum + counters[key], 0)),
+      toSamples((ofPeer) => ofPeer.reduce((sum, { counters }) => sum + counters[key], 0)),
     )
 }

@@ -15,7 +15,7 @@ const labels = ["peer", "vrf"]
  */
 export function exportBgpMetrics(to: MetricsExporter, sessions: readonly SessionReport[]): void {
   exportBgpSessionMetrics(to, sessions)
-  const { samples, sum } = byPeer(sessions)
+  const { samples, sum } = groupByPeer(sessions)
   to.gauge(
     "metallb_bgp_pending_prefixes_total",
     "Number of prefixes that should be advertised on the BGP session",
@@ -27,8 +27,8 @@ export function exportBgpMetrics(to: MetricsExporter, sessions: readonly Session
     "Number of prefixes currently imported from the peer",
     labels,
     samples((group) => {
-      const taken = group.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))
-      return taken.length === 0 ? undefined : taken.reduce((a, b) => a + b, 0)
+      const counts = group.flatMap(({ imported }) => (imported === undefined ? [] : [imported.accepted]))
+      return counts.length === 0 ? undefined : counts.reduce((a, b) => a + b, 0)
     }),
   )
   to.counter(
@@ -47,7 +47,7 @@ export function exportBgpMetrics(to: MetricsExporter, sessions: readonly Session
 
 /** Exports the BGP metrics of MetalLB's FRR mode. */
 export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly BgpSessionCounters[]): void {
-  const { samples, sum } = byPeer(sessions)
+  const { samples, sum } = groupByPeer(sessions)
   to.gauge(
     "metallb_bgp_session_up",
     "BGP session state (1 is up, 0 is down)",
@@ -61,33 +61,33 @@ export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly 
     sum(({ prefixesSent }) => prefixesSent),
   )
   // frr-k8s exports its message counters itself.
-  const counted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
+  const sumIfCounted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
   to.counter(
     "metallb_bgp_updates_total",
     "Number of BGP UPDATE messages sent",
     labels,
-    counted(({ updatesSent }) => updatesSent),
+    sumIfCounted(({ updatesSent }) => updatesSent),
   )
   for (const [name, direction, key, help] of messageCounters)
     to.counter(
       name,
       help,
       labels,
-      counted(({ messages }) => messages?.[direction][key] ?? 0),
+      sumIfCounted(({ messages }) => messages?.[direction][key] ?? 0),
     )
 }
 
 /** Groups sessions by peer and VRF, because different source addresses share one label set. */
-function byPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]) {
+function groupByPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]) {
   const groups = Map.groupBy(sessions, ({ address, port, transport }) =>
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),
   )
   /** Returns one sample for each group of sessions, except where `value` returns undefined. */
   const samples = (value: (group: readonly Session[]) => number | undefined): MetricSamples =>
     [...groups].flatMap(([key, group]) => {
-      const one = value(group)
-      return one === undefined ? [] : [[JSON.parse(key) as string[], one] as const]
+      const result = value(group)
+      return result === undefined ? [] : [[JSON.parse(key) as string[], result] as const]
     })
   const sum = (value: (session: Session) => number): MetricSamples =>
     samples((group) => group.reduce((total, session) => total + value(session), 0))

@@ -17,7 +17,7 @@ export const listControllerWorkQueues = ({
 }: ActiveControllerMetrics): readonly WorkQueueMetrics[] => [
   { name: "service", counts: deciding, workers: 1 },
   { name: "service-status", counts: writer.writing, workers: writer.workers },
-  { name: "ipaddresspool", counts: configuring, workers: 1, unqueued: true },
+  { name: "ipaddresspool", counts: configuring, workers: 1, isUnqueued: true },
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
@@ -38,7 +38,7 @@ export function exportControllerMetrics(
   { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
-  const perPool = (value: (pool: Pool) => bigint): MetricSamples =>
+  const toPoolSamples = (value: (pool: Pool) => bigint): MetricSamples =>
     pools.map((pool) => [[pool.pool], Number(value(pool))])
   const gauges: readonly (readonly [string, string, (pool: Pool) => bigint])[] = [
     ["addresses_total", "Number of usable IP addresses, per pool", ({ total }) => total],
@@ -69,7 +69,7 @@ export function exportControllerMetrics(
       ({ services }) => BigInt(services),
     ],
   ]
-  for (const [name, help, value] of gauges) to.gauge(`metallb_allocator_${name}`, help, ["pool"], perPool(value))
+  for (const [name, help, value] of gauges) to.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
   to.gauge(
     "troupe_retained_addresses",
     "Released addresses that are retained for their last Service",

@@ -26,25 +26,25 @@ export function exportRouteImportMetrics(
     ),
   )
   const labels = ["address", "port", "vrf"]
-  const ofListeners = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
-    listeners.map((one) => [[one.address, String(one.port), one.vrf ?? "default"], value(one)])
+  const toListenerSamples = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
+    listeners.map((listener) => [[listener.address, String(listener.port), listener.vrf ?? "default"], value(listener)])
   to.gauge(
     "troupe_bgp_listener_up",
     "Whether peers can connect to this port",
     labels,
-    ofListeners(({ error }) => Number(error === undefined)),
+    toListenerSamples(({ error }) => Number(error === undefined)),
   )
   to.counter(
     "troupe_bgp_connections_accepted_total",
     "Accepted connections from configured peers",
     labels,
-    ofListeners(({ accepted }) => accepted),
+    toListenerSamples(({ accepted }) => accepted),
   )
   to.counter(
     "troupe_bgp_connections_refused_total",
     "Refused connections from addresses that are not configured peers",
     labels,
-    ofListeners(({ refused }) => refused),
+    toListenerSamples(({ refused }) => refused),
   )
   if (kernel === undefined) return
   to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], toSingleSample(kernel.routes))

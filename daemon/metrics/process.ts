@@ -54,16 +54,16 @@ export function exportProcessMetrics(): Promise<string> {
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
 export function exportExtraProcessMetrics(to: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
-  const octets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
+  const readOctets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"
   to.counter(
     received,
     "Number of bytes received by the process over the network.",
     [],
-    toSingleSample(octets("InOctets")),
+    toSingleSample(readOctets("InOctets")),
   )
   const sent = "process_network_transmit_bytes_total"
-  to.counter(sent, "Number of bytes sent by the process over the network.", [], toSingleSample(octets("OutOctets")))
+  to.counter(sent, "Number of bytes sent by the process over the network.", [], toSingleSample(readOctets("OutOctets")))
   const limit = /^Max address space +(\d+)/m.exec(read("limits"))?.[1] ?? 2 ** 64
   const name = "process_virtual_memory_max_bytes"
   to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toSingleSample(Number(limit)))

@@ -6,19 +6,19 @@ import { exportExtraProcessMetrics, exportProcessMetrics } from "./process.ts"
 /** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
 export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
-  const labelled = (names: readonly string[], values: readonly string[]) =>
+  const toLabels = (names: readonly string[], values: readonly string[]) =>
     Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
   const to: MetricsExporter = {
     gauge(name, help, labels, samples) {
       const gauge = new prom.Gauge({ name, help, labelNames: [...labels], registers: [registry] })
-      for (const [values, value] of samples) gauge.set(labelled(labels, values), value)
+      for (const [values, value] of samples) gauge.set(toLabels(labels, values), value)
     },
     counter(name, help, labels, samples) {
       const counter = new prom.Counter({ name, help, labelNames: [...labels], registers: [registry] })
-      for (const [values, value] of samples) counter.inc(labelled(labels, values), value)
+      for (const [values, value] of samples) counter.inc(toLabels(labels, values), value)
     },
     histogram(name, help, labels, samples) {
-      const all = [...samples].map(([values, value]) => [labelled(labels, values), value] as const)
+      const all = [...samples].map(([values, value]) => [toLabels(labels, values), value] as const)
       registry.registerMetric(new PrecomputedHistogram({ name, help, labelNames: [...labels], registers: [] }, all))
     },
   }
@@ -40,14 +40,14 @@ class PrecomputedHistogram extends prom.Histogram {
 
   async getForPromString() {
     const { name, help } = this.#options
-    const values = this.#samples.flatMap(([labels, value]) => linesOf(name, labels, value))
+    const values = this.#samples.flatMap(([labels, value]) => toHistogramLines(name, labels, value))
     return { name, help, type: "histogram", values }
   }
 }
 type Labels = Readonly<Record<string, string>>
 
 /** Converts a histogram to Prometheus samples, whose buckets are cumulative. */
-function linesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
+function toHistogramLines(name: string, labels: Labels, { bounds, counts, sum }: Histogram) {
   let below = 0
   const buckets = counts.map((count, i) => {
     below += count

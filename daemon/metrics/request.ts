@@ -10,18 +10,18 @@ export function exportRequestMetrics(to: MetricsExporter, host: string, requests
     "rest_client_requests_total",
     "Number of HTTP requests, partitioned by status code, method, and host.",
     ["code", "host", "method"],
-    [...byOutcome].map(([key, same]) => {
+    [...byOutcome].map(([key, group]) => {
       const [method = "", code = ""] = key.split(" ")
       // client-go uses `<error>` for a request without a response.
-      return [[code === "unreachable" ? "<error>" : code, host, method], sum(same.map(({ count }) => count))]
+      return [[code === "unreachable" ? "<error>" : code, host, method], sum(group.map(({ count }) => count))]
     }),
   )
   to.histogram(
     "rest_client_request_duration_seconds",
     "Request latency in seconds. Broken down by verb, and host.",
     ["verb", "host"],
-    [...Map.groupBy(requests, ({ verb }) => httpMethodsByVerb[verb])].flatMap(([method, same]) => {
-      const [first, ...others] = same.map(({ seconds }) => seconds)
+    [...Map.groupBy(requests, ({ verb }) => httpMethodsByVerb[verb])].flatMap(([method, group]) => {
+      const [first, ...others] = group.map(({ seconds }) => seconds)
       return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),
   )
@@ -39,7 +39,7 @@ export function exportRequestMetrics(to: MetricsExporter, host: string, requests
   )
 }
 
-const sum = (numbers: readonly number[]) => numbers.reduce((all, one) => all + one, 0)
+const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
 
 const mergeHistograms = (a: Histogram, b: Histogram): Histogram => ({
   bounds: a.bounds,

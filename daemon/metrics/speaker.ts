@@ -56,8 +56,8 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
     toSamplesByKey(metrics.handOvers),
   )
   const { liveness } = layer2
-  if (liveness !== undefined) livenessMetrics(to, liveness)
-  if (metrics.policies !== undefined) policyMetrics(to, metrics.policies)
+  if (liveness !== undefined) exportLivenessMetrics(to, liveness)
+  if (metrics.policies !== undefined) exportPolicyMetrics(to, metrics.policies)
   exportWitnessMetrics(to, metrics.witness)
   exportBgpMetrics(to, sessions)
   exportRouteImportMetrics(to, sessions, metrics)
@@ -80,12 +80,12 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
 export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
-    ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, unqueued: true }] : []),
+    ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, isUnqueued: true }] : []),
   ]
 }
 
 /** Exports the metrics of election policies. */
-function policyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
+function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
   to.gauge(
     "troupe_layer2_election_policies",
     "1 while election policies are active, 0 while they are off",
@@ -101,7 +101,7 @@ function policyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesS
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function livenessMetrics(to: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
+function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
   to.counter(
     "troupe_layer2_takeovers_total",
     "Addresses taken over from a failed leader before gossip detected the failure, by reason",

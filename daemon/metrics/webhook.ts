@@ -8,7 +8,7 @@ const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 
 export interface InstrumentedWebhooks {
   readonly handler: HttpHandler
   readonly refuse: (head: RequestHead) => HandlerResponse | undefined
-  readonly metrics: (to: MetricsExporter) => void
+  readonly exportMetrics: (to: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
@@ -53,7 +53,7 @@ export function instrumentWebhooks(
       if (refused !== undefined && refused.status !== 404) count(head.path, refused.status, 0)
       return refused
     },
-    metrics(to) {
+    exportMetrics(to) {
       to.counter(
         "controller_runtime_webhook_requests_total",
         "Total number of admission requests by HTTP status code.",

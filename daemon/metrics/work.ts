@@ -9,7 +9,7 @@ export interface WorkQueueMetrics {
   /** How many keys may be worked on at once. */
   readonly workers: number
   /** True if the work is done inline, without a queue. */
-  readonly unqueued?: boolean
+  readonly isUnqueued?: boolean
 }
 
 export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCounts): WorkQueueMetrics => ({
@@ -20,9 +20,9 @@ export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCo
 
 /** Exports the work queue and reconcile metrics of client-go and controller-runtime. */
 export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
-  const queues = all.filter(({ unqueued }) => unqueued !== true)
+  const queues = all.filter(({ isUnqueued }) => isUnqueued !== true)
   const labels = ["name", "controller"]
-  const each = (value: (counts: WorkQueueCounts) => number): MetricSamples =>
+  const toQueueSamples = (value: (counts: WorkQueueCounts) => number): MetricSamples =>
     queues.map(({ name, counts }) => [[name, name], value(counts)])
   to.gauge(
     "workqueue_depth",
@@ -35,25 +35,25 @@ export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQu
     "workqueue_adds_total",
     "Total number of adds handled by workqueue",
     labels,
-    each(({ adds }) => adds),
+    toQueueSamples(({ adds }) => adds),
   )
   to.counter(
     "workqueue_retries_total",
     "Total number of retries handled by workqueue",
     labels,
-    each(({ results }) => results.error + results.requeue_after),
+    toQueueSamples(({ results }) => results.error + results.requeue_after),
   )
   to.gauge(
     "workqueue_unfinished_work_seconds",
     "How many seconds of work is in progress and not observed by work_duration yet",
     labels,
-    each(({ unfinishedSeconds }) => unfinishedSeconds),
+    toQueueSamples(({ unfinishedSeconds }) => unfinishedSeconds),
   )
   to.gauge(
     "workqueue_longest_running_processor_seconds",
     "How many seconds the longest running processor of the workqueue has been running",
     labels,
-    each(({ longestRunningSeconds }) => longestRunningSeconds),
+    toQueueSamples(({ longestRunningSeconds }) => longestRunningSeconds),
   )
   to.histogram(
     "workqueue_queue_duration_seconds",
@@ -67,10 +67,10 @@ export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQu
     labels,
     queues.map(({ name, counts }) => [[name, name], counts.workSeconds]),
   )
-  reconciliations(to, all)
+  exportReconcileMetrics(to, all)
 }
 
-function reconciliations(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
+function exportReconcileMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
   to.counter(
     "controller_runtime_reconcile_total",
     "Total number of reconciliations per controller",
@@ -79,25 +79,25 @@ function reconciliations(to: MetricsExporter, all: readonly WorkQueueMetrics[]):
       Object.entries(counts.results).map(([result, count]) => [[name, result], count] as const),
     ),
   )
-  const per = (value: (work: WorkQueueMetrics) => number): MetricSamples =>
+  const toControllerSamples = (value: (work: WorkQueueMetrics) => number): MetricSamples =>
     all.map((work) => [[work.name], value(work)])
   to.counter(
     "controller_runtime_reconcile_errors_total",
     "Total number of reconciliation errors per controller",
     ["controller"],
-    per(({ counts }) => counts.results.error),
+    toControllerSamples(({ counts }) => counts.results.error),
   )
   to.gauge(
     "controller_runtime_active_workers",
     "Number of currently used workers per controller",
     ["controller"],
-    per(({ counts }) => counts.active),
+    toControllerSamples(({ counts }) => counts.active),
   )
   to.gauge(
     "controller_runtime_max_concurrent_reconciles",
     "Maximum number of concurrent reconciles per controller",
     ["controller"],
-    per(({ workers }) => workers),
+    toControllerSamples(({ workers }) => workers),
   )
   to.histogram(
     "controller_runtime_reconcile_time_seconds",

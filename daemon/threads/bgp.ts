@@ -11,12 +11,12 @@ import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 export type BgpThreadConfig = BgpConfig & CommonThreadConfig
 
-const { prepare, prepareListener, ...abilities } = tcpWithOptions
+const { prepare, prepareListener, ...capabilities } = tcpWithOptions
 const network = {
   connectTcp: createTcpConnector(prepare),
   listenTcp: createTcpListenFunction(prepareListener),
   sendToAllNodes,
-  ...abilities,
+  ...capabilities,
 }
 
 serveThread(bgpActor, {

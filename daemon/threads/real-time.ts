@@ -13,7 +13,7 @@ export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuf
 export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
-export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (wanted: boolean) => void {
+export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (isEnabled: boolean) => void {
   const log = createThreadLog(config)
   const priority = new ThreadPriority(timers, ({ realTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
@@ -21,5 +21,5 @@ export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: P
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)
     log.warn("this thread uses too much CPU time, and temporarily runs at normal priority", fields)
   })
-  return (wanted) => void (wanted ? priority.preferThisThread() : priority.rest())
+  return (isEnabled) => void (isEnabled ? priority.preferThisThread() : priority.rest())
 }

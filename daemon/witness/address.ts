@@ -30,9 +30,9 @@ export function parseWitness(
   if (!/^[!-~]{0,64}$/.test(prefix)) return err("witness-prefix must be at most 64 printable characters without spaces")
   if (!URL.canParse(text)) return err(`witness must be ${example}`)
   const url = new URL(text)
-  const secret = password ?? decoded(url.password)
+  const secret = password ?? decodeCredential(url.password)
   const login = omitUndefined({
-    username: url.username !== "" ? (decoded(url.username) ?? "") : undefined,
+    username: url.username !== "" ? (decodeCredential(url.username) ?? "") : undefined,
     password: secret,
   })
   if (url.protocol === "unix:") {
@@ -58,7 +58,7 @@ export function parseWitness(
   )
 }
 
-function decoded(text: string): string | undefined {
+function decodeCredential(text: string): string | undefined {
   if (text === "") return undefined
   try {
     return decodeURIComponent(text)

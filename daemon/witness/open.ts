@@ -30,12 +30,12 @@ export function openWitness(
   const open = async () => {
     // A trailing newline is not part of the password.
     const password =
-      contentOf(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[witnessPasswordVariable] || undefined)
-    const ca = contentOf(flags, "witness-ca-file")
-    const whole = parseWitness(text, omitUndefined({ prefix, password, ca }))
-    if (!whole.ok) throw new Error(whole.error)
+      readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[witnessPasswordVariable] || undefined)
+    const ca = readFlagFile(flags, "witness-ca-file")
+    const withCredentials = parseWitness(text, omitUndefined({ prefix, password, ca }))
+    if (!withCredentials.ok) throw new Error(withCredentials.error)
     const { openRedisStore } = await import("./redis-store.ts")
-    return openRedisStore(whole.value)
+    return openRedisStore(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
@@ -53,11 +53,11 @@ function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): Witn
   return {
     displayUrl,
     async exchange(by, queries) {
-      const present = (opened ??= open())
+      const current = (opened ??= open())
       try {
-        return await (await present).exchange(by, queries)
+        return await (await current).exchange(by, queries)
       } catch (error) {
-        if (opened === present) close()
+        if (opened === current) close()
         throw error
       }
     },
@@ -66,7 +66,7 @@ function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): Witn
 }
 
 /** Reads the file that a flag names. Returns undefined if the flag is empty. */
-function contentOf(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
+function readFlagFile(flags: Pick<FlagValues, "text">, flag: string): string | undefined {
   const file = flags.text(flag)
   if (file === "") return undefined
   try {

@@ -42,22 +42,22 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   // Failed exchanges report this error. Without a listener, it would end the process.
   redis.on("error", (error: Error) => void (lastError = redactError(error, connection.password)))
   let connecting: Promise<void> | undefined
-  const ready = async () => {
+  const ensureConnected = async () => {
     if (redis.status === "wait") connecting = redis.connect().catch(() => undefined)
     await connecting
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    by: ClaimingNode,
+    claimant: ClaimingNode,
     queries: readonly WitnessRequest[],
   ): Promise<readonly WitnessResponse[]> => {
-    await ready()
+    await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // The scripts are pipelined, so an exchange takes one round trip. Each is short, so that Redis can serve other clients.
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
-      const { keys, args } = scriptArguments(prefix, by, batch)
-      return readAnswers(await redis.eval(claimLuaScript, keys.length, ...keys, ...args), batch.length)
+      const { keys, args } = buildScriptArguments(prefix, claimant, batch)
+      return parseResponses(await redis.eval(claimLuaScript, keys.length, ...keys, ...args), batch.length)
     })
     return (await Promise.all(batches)).flat()
   }
@@ -65,14 +65,14 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     displayUrl,
     close: () => redis.disconnect(),
     // ioredis attaches the failed command to its errors, and that can contain the password.
-    exchange: (by, queries) =>
-      runScripts(by, queries).catch((error: unknown) =>
+    exchange: (claimant, queries) =>
+      runScripts(claimant, queries).catch((error: unknown) =>
         Promise.reject(new Error(redactError(error, connection.password))),
       ),
   }
 }
 
-function scriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
+function buildScriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
     if (operation.kind === "claim") return operation.epoch ?? 0
@@ -89,16 +89,16 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Validates the reply, because another program may use the same keys. */
-function readAnswers(reply: unknown, expected: number): readonly WitnessResponse[] {
+function parseResponses(reply: unknown, expected: number): readonly WitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
-  return reply.map((one: unknown) => {
-    const [own, others] = Array.isArray(one) ? (one as unknown[]) : []
+  return reply.map((entry: unknown) => {
+    const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []
     if (!Array.isArray(own) || !Array.isArray(others)) throw new Error("unexpected reply from Redis")
-    return omitUndefined({ own: own.length > 0 ? readClaim(own) : undefined, others: others.map(readClaim) })
+    return omitUndefined({ own: own.length > 0 ? parseClaim(own) : undefined, others: others.map(parseClaim) })
   })
 }
 
-function readClaim(reply: unknown): WitnessClaim {
+function parseClaim(reply: unknown): WitnessClaim {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("malformed claim in Redis")

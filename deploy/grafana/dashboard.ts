@@ -34,17 +34,17 @@ export function buildDashboard(): Dashboard {
     .refresh("30s")
     .time({ from: "now-6h", to: "now" })
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"))
-    .withVariable(variable("cluster", "Cluster"))
-    .withVariable(variable("instance", "Node or Pod"))
+    .withVariable(buildVariable("cluster", "Cluster"))
+    .withVariable(buildVariable("instance", "Node or Pod"))
   for (const { title, panels } of dashboardRows) {
     builder.withRow(new RowBuilder(title))
-    for (const panel of panels) builder.withPanel(panelOf(panel))
+    for (const panel of panels) builder.withPanel(buildPanel(panel))
   }
   return builder.build()
 }
 
 /** Builds a variable whose "All" value also matches series without the label. */
-const variable = (label: string, title: string) =>
+const buildVariable = (label: string, title: string) =>
   new QueryVariableBuilder(label)
     .label(title)
     .datasource(source)
@@ -55,22 +55,27 @@ const variable = (label: string, title: string) =>
     .allValue(".*")
     .current({ selected: true, text: "All", value: "$__all" })
 
-function panelOf(facts: PanelSpec) {
-  const { title, description, unit = "short", emptyText = "Nothing reported" } = facts
-  const panel = builderOf(facts).title(title).description(description).datasource(source).unit(unit).noValue(emptyText)
-  for (const [i, { expr, legend }] of facts.queries.entries()) {
+function buildPanel(spec: PanelSpec) {
+  const { title, description, unit = "short", emptyText = "Nothing reported" } = spec
+  const panel = createPanelBuilder(spec)
+    .title(title)
+    .description(description)
+    .datasource(source)
+    .unit(unit)
+    .noValue(emptyText)
+  for (const [i, { expr, legend }] of spec.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")
-      .expr(applyDashboardVariables(expr, facts))
+      .expr(applyDashboardVariables(expr, spec))
       .legendFormat(legend)
     query.datasource(source)
-    if (facts.shows === "table") query.format(PromQueryFormat.Table)
-    panel.withTarget(facts.shows === "graph" ? query.range() : query.instant())
+    if (spec.shows === "table") query.format(PromQueryFormat.Table)
+    panel.withTarget(spec.shows === "graph" ? query.range() : query.instant())
   }
   return panel
 }
 
-function builderOf({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpec) {
+function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpec) {
   if (shows === "graph") return new GraphBuilder().span(12).height(8).min(0)
   if (shows === "table") {
     const hidden = { excludeByName: { Time: true, Value: true } }
@@ -86,12 +91,12 @@ function builderOf({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpe
     stat.mappings([{ type: MappingType.ValueToText, options }])
   }
   // An empty tile has the base color. Without thresholds, Grafana would turn any number from 80 red.
-  if (redFrom !== undefined) return stat.thresholds(steps([0, "green"], [redFrom, "red"]))
-  if (redBelow !== undefined) return stat.thresholds(steps([0, "red"], [redBelow, "green"]))
-  return stat.thresholds(steps())
+  if (redFrom !== undefined) return stat.thresholds(buildThresholds([0, "green"], [redFrom, "red"]))
+  if (redBelow !== undefined) return stat.thresholds(buildThresholds([0, "red"], [redBelow, "green"]))
+  return stat.thresholds(buildThresholds())
 }
 
-const steps = (...colors: readonly (readonly [from: number, color: string])[]) =>
+const buildThresholds = (...colors: readonly (readonly [from: number, color: string])[]) =>
   new ThresholdsConfigBuilder()
     .mode(ThresholdsMode.Absolute)
     .steps([{ value: null, color: "text" }, ...colors.map(([value, color]) => ({ value, color }))])

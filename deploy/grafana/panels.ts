@@ -36,7 +36,7 @@ export interface DashboardRow {
   readonly panels: readonly PanelSpec[]
 }
 
-const one = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
+const defineQuery = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
 
 export const dashboardRows: readonly DashboardRow[] = [
   {
@@ -46,7 +46,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Services with an address",
         description: "LoadBalancer Services to which the controller has assigned addresses.",
         shows: "now",
-        queries: one('sum by () (troupe_services{state="assigned"})', "assigned"),
+        queries: defineQuery('sum by () (troupe_services{state="assigned"})', "assigned"),
         isClusterWide: true,
         emptyText: "No controller metrics",
       },
@@ -54,7 +54,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Services waiting for an address",
         description: "Healthy: 0. `troupe diagnose` shows why a Service is pending.",
         shows: "now",
-        queries: one('sum by () (troupe_services{state="waiting"})', "waiting"),
+        queries: defineQuery('sum by () (troupe_services{state="waiting"})', "waiting"),
         isClusterWide: true,
         redFrom: 1,
         emptyText: "No controller metrics",
@@ -64,7 +64,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description:
           "Clients cannot reach these addresses. Healthy: 0. `troupe explain service NAMESPACE/NAME` shows the reason.",
         shows: "now",
-        queries: one(
+        queries: defineQuery(
           "count by () (troupe_assigned_address unless on (ip) metallb_speaker_announced) or 0 * count by () (troupe_services)",
           "addresses",
         ),
@@ -76,7 +76,10 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Pools, used",
         description: "At 100 % new Services wait for an address.",
         shows: "now",
-        queries: one("100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total", "{{pool}}"),
+        queries: defineQuery(
+          "100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total",
+          "{{pool}}",
+        ),
         unit: "percent",
         redFrom: 95,
         isClusterWide: true,
@@ -87,7 +90,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Drained nodes",
         description: "These nodes hand over their addresses and take no new ones.",
         shows: "now",
-        queries: one("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
+        queries: defineQuery("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
         valueNames: ["Active", "Drained"],
         emptyText: "None reported",
       },
@@ -95,7 +98,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "BGP sessions",
         description: "`troupe status bgp PEER` shows the last error of a session that is down.",
         shows: "now",
-        queries: one("min by (instance, peer, vrf) (metallb_bgp_session_up)", "{{instance}} → {{peer}}"),
+        queries: defineQuery("min by (instance, peer, vrf) (metallb_bgp_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
         valueNames: ["Down", "Established"],
         emptyText: "No BGP sessions reported",
@@ -105,7 +108,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "BFD sessions",
         description: "Only BGPPeers with a BFD profile have sessions.",
         shows: "now",
-        queries: one("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
+        queries: defineQuery("min by (instance, peer) (metallb_bfd_session_up)", "{{instance}} → {{peer}}"),
         redBelow: 1,
         valueNames: ["Down", "Up"],
         emptyText: "No BFD sessions reported",
@@ -115,7 +118,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Which node announces which address",
         description: "Layer 2: one node for each address. BGP: several nodes are normal.",
         shows: "table",
-        queries: one("max by (service, ip, protocol, node) (metallb_speaker_announced)", ""),
+        queries: defineQuery("max by (service, ip, protocol, node) (metallb_speaker_announced)", ""),
       },
     ],
   },
@@ -126,7 +129,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Take-overs",
         description: "Addresses that a node took over because their previous leader stopped responding.",
         shows: "graph",
-        queries: one("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
+        queries: defineQuery("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
       },
       {
         title: "Address conflicts and split brains",
@@ -141,7 +144,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Missed heartbeats",
         description: "Heartbeat pings that had to be repeated. A few per cent are normal.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "100 * sum by (instance) (rate(troupe_layer2_probes_missed_total[5m])) / sum by (instance) (rate(troupe_layer2_probes_sent_total[5m]))",
           "{{instance}}",
         ),
@@ -151,14 +154,14 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "ARP and NDP requests, top 10 addresses",
         description: "ARP and NDP requests per address. Includes one reachability check per second for each node.",
         shows: "graph",
-        queries: one("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
+        queries: defineQuery("topk(10, sum by (ip) (rate(metallb_layer2_requests_received[5m])))", "{{ip}}"),
         unit: "reqps",
       },
       {
         title: "ARP and NDP frames dropped",
         description: "Frames that are malformed, or that use this node's MAC as their source.",
         shows: "graph",
-        queries: one("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
+        queries: defineQuery("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
         unit: "pps",
       },
     ],
@@ -171,7 +174,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         description:
           "Healthy: 0. `troupe status bgp PEER --routes` names each prefix that was not sent, with the reason.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "sum by (instance, peer) (metallb_bgp_pending_prefixes_total - metallb_bgp_announced_prefixes_total)",
           "{{instance}} → {{peer}}",
         ),
@@ -180,20 +183,20 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "UPDATE messages sent",
         description: "A high rate without changes by users means that a Service or its endpoints are flapping.",
         shows: "graph",
-        queries: one("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
+        queries: defineQuery("rate(metallb_bgp_updates_total[5m])", "{{instance}} → {{peer}}"),
         unit: "mps",
       },
       {
         title: "Sessions lost, per hour",
         description: "`troupe status bgp PEER` shows the last error.",
         shows: "graph",
-        queries: one("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
+        queries: defineQuery("increase(troupe_bgp_session_downs_total[1h])", "{{instance}} → {{peer}}"),
       },
       {
         title: "Routes imported from routers",
         description: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
         shows: "graph",
-        queries: one("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
+        queries: defineQuery("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
       },
     ],
   },
@@ -204,7 +207,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Work queue latency, 99th percentile",
         description: "How long a changed Service waits until the controller reconciles it.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "histogram_quantile(0.99, sum by (le, name) (rate(workqueue_queue_duration_seconds_bucket[5m])))",
           "{{name}}",
         ),
@@ -214,7 +217,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Decisions",
         description: "Reconciles by result.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "sum by (controller, result) (rate(controller_runtime_reconcile_total[5m]))",
           "{{controller}}: {{result}}",
         ),
@@ -224,14 +227,14 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "API server responses",
         description: "By HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
         shows: "graph",
-        queries: one("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
+        queries: defineQuery("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
         unit: "reqps",
       },
       {
         title: "Which controller assigns addresses",
         description: "Exactly one has the value 1.",
         shows: "graph",
-        queries: one("troupe_leader", "{{instance}}"),
+        queries: defineQuery("troupe_leader", "{{instance}}"),
       },
     ],
   },
@@ -242,7 +245,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Memory",
         description: "Resident memory of each Pod.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "process_resident_memory_bytes * on (instance) group by (instance) (troupe_actors)",
           "{{instance}}",
         ),
@@ -252,7 +255,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "CPU",
         description: "Cores used by each Pod.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "rate(process_cpu_seconds_total[5m]) * on (instance) group by (instance) (troupe_actors)",
           "{{instance}}",
         ),
@@ -262,7 +265,7 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Event loop lag, 99th percentile",
         description: "The lag of the main thread. Packets are handled in other threads and are not delayed by it.",
         shows: "graph",
-        queries: one(
+        queries: defineQuery(
           "nodejs_eventloop_lag_p99_seconds * on (instance) group by (instance) (troupe_actors)",
           "{{instance}}",
         ),
@@ -272,13 +275,13 @@ export const dashboardRows: readonly DashboardRow[] = [
         title: "Actor restarts, per hour",
         description: "Actors that crashed and were restarted. Healthy: 0. The log of the Pod has the error.",
         shows: "graph",
-        queries: one("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
+        queries: defineQuery("increase(troupe_actor_restarts_total[1h])", "{{instance}}"),
       },
       {
         title: "Speaker stalls, per 10 minutes",
         description: "How often a speaker was stalled, usually because its node was overloaded.",
         shows: "graph",
-        queries: one("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
+        queries: defineQuery("increase(troupe_layer2_pauses_total[10m])", "{{instance}}"),
       },
     ],
   },

@@ -5,20 +5,20 @@ import { buildImage, getImageName, platforms } from "./image.ts"
 // The entry point of `npm run image`.
 const { platform, output } = new Command("npm run image --")
   .description(`Build the image ${getImageName()} as an OCI archive`)
-  .option("--platform <list>", "comma-separated target platforms", platforms.map(nameOf).join(","))
+  .option("--platform <list>", "comma-separated target platforms", platforms.map(formatPlatform).join(","))
   .option("--output <file>", "path of the archive", "troupe-image.tar")
   .showHelpAfterError()
   .parse()
   .opts<{ platform: string; output: string }>()
 
-function nameOf({ os, architecture }: (typeof platforms)[number]): string {
+function formatPlatform({ os, architecture }: (typeof platforms)[number]): string {
   return `${os}/${architecture}`
 }
 
 const wanted = platform.split(",").map((name) => {
-  const found = platforms.find((known) => nameOf(known) === name.trim())
+  const found = platforms.find((known) => formatPlatform(known) === name.trim())
   if (found) return found
-  process.stderr.write(`Unknown platform "${name}". Available: ${platforms.map(nameOf).join(", ")}.\n`)
+  process.stderr.write(`Unknown platform "${name}". Available: ${platforms.map(formatPlatform).join(", ")}.\n`)
   process.exit(1)
 })
 
@@ -30,5 +30,5 @@ if (fs.lstatSync(output, { throwIfNoEntry: false })?.isFile() === false) {
 
 const { name, digest, file } = await buildImage(output, wanted)
 console.log(
-  `${name}@${digest}\n${file}: ${(fs.statSync(file).size / 1e6).toFixed(1)} MB, for ${wanted.map(nameOf).join(", ")}`,
+  `${name}@${digest}\n${file}: ${(fs.statSync(file).size / 1e6).toFixed(1)} MB, for ${wanted.map(formatPlatform).join(", ")}`,
 )

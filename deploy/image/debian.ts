@@ -25,22 +25,22 @@ const dayMs = 24 * 60 * 60 * 1000
  * dpkg records for vulnerability scanners.
  */
 export async function fetchDebianFiles(architecture: Architecture): Promise<LayerFile[]> {
-  const apt = aptFor(architecture)
+  const apt = createApt(architecture)
   const files: LayerFile[] = []
   const triplet = triplets[architecture]
   for (const [name, wanted] of Object.entries(libraries)) {
     const deb = apt.download(name)
     const loader = `lib/${triplet}/${path.basename(loaders[architecture])}`
     const all = [...wanted.map((library) => `lib/${triplet}/${library}`), ...(name === "libc6" ? [loader] : [])]
-    for (const [file, content] of await extractFromTar(contentOf(deb), withoutUsr, all)) {
-      files.push({ path: file === loader ? loaders[architecture] : file, content, executable: true })
+    for (const [file, content] of await extractFromTar(readPackageTar(deb), stripUsr, all)) {
+      files.push({ path: file === loader ? loaders[architecture] : file, content, isExecutable: true })
     }
     files.push({ path: `var/lib/dpkg/status.d/${name}`, content: execFileSync("dpkg-deb", ["--field", deb]) })
     // Some packages link to the documentation directory of another package.
-    const documents = documentsOf(deb, name)
+    const documents = findDocumentationPackage(deb, name)
     const from = documents === name ? deb : apt.download(documents)
     const file = `share/doc/${documents}/copyright`
-    const copyright = (await extractFromTar(contentOf(from), withoutUsr, [file])).get(file) ?? Buffer.alloc(0)
+    const copyright = (await extractFromTar(readPackageTar(from), stripUsr, [file])).get(file) ?? Buffer.alloc(0)
     files.push({ path: `usr/share/doc/${name}/copyright`, content: copyright })
   }
   files.push({ path: "etc/os-release", content: fs.readFileSync("/etc/os-release") })
@@ -48,19 +48,19 @@ export async function fetchDebianFiles(architecture: Architecture): Promise<Laye
 }
 
 /** Strips `/usr`, because `/lib` and `/usr/lib` are the same directory. */
-const withoutUsr = (file: string): string => file.replace(/^\.\/(usr\/)?/, "")
+const stripUsr = (file: string): string => file.replace(/^\.\/(usr\/)?/, "")
 
-const contentOf = (deb: string): Buffer =>
+const readPackageTar = (deb: string): Buffer =>
   execFileSync("dpkg-deb", ["--fsys-tarfile", deb], { maxBuffer: 256 * 1024 * 1024 })
 
-function documentsOf(deb: string, name: string): string {
+function findDocumentationPackage(deb: string, name: string): string {
   const listed = execFileSync("dpkg-deb", ["--contents", deb], { encoding: "utf8" })
   const link = listed.split("\n").find((line) => line.includes(`/usr/share/doc/${name} -> `))
   return link?.split(" -> ")[1] ?? name
 }
 
 /** Runs apt with the machine's sources and keys, but with separate package lists. */
-function aptFor(architecture: Architecture): { readonly download: (name: string) => string } {
+function createApt(architecture: Architecture): { readonly download: (name: string) => string } {
   const directory = getCacheDirectory("debian", architecture)
   const lists = path.join(directory, "lists")
   fs.mkdirSync(path.join(lists, "partial"), { recursive: true })
@@ -78,25 +78,25 @@ function aptFor(architecture: Architecture): { readonly download: (name: string)
   const options = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`])
   const apt = (cwd: string, ...args: readonly string[]) =>
     execFileSync("apt-get", ["-q", ...options, ...args], { cwd, encoding: "utf8" })
-  const fresh = path.join(directory, "updated")
-  if (!fs.existsSync(fresh) || Date.now() - fs.statSync(fresh).mtimeMs > dayMs) {
+  const updateStamp = path.join(directory, "updated")
+  if (!fs.existsSync(updateStamp) || Date.now() - fs.statSync(updateStamp).mtimeMs > dayMs) {
     apt(directory, "update")
-    fs.writeFileSync(fresh, "")
+    fs.writeFileSync(updateStamp, "")
   }
   return {
     download(name) {
       // The output is: 'URL' FILE SIZE SHA256:HASH. apt prints nothing if the file is in its working directory, so it
       // runs in another one. Each query takes a second, so the result is cached until the lists change.
-      const answer = path.join(directory, `${name}.uri`)
-      if (!fs.existsSync(answer) || fs.statSync(answer).mtimeMs < fs.statSync(fresh).mtimeMs) {
-        fs.writeFileSync(answer, apt(lists, "download", "--print-uris", name))
+      const uriFile = path.join(directory, `${name}.uri`)
+      if (!fs.existsSync(uriFile) || fs.statSync(uriFile).mtimeMs < fs.statSync(updateStamp).mtimeMs) {
+        fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))
       }
-      const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(answer, "utf8"))
+      const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(uriFile, "utf8"))
       if (!listed?.[1]) throw new Error(`apt has no package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])
-      const intact = () => fs.existsSync(file) && hash("sha256", fs.readFileSync(file)) === listed[2]
-      if (!intact()) apt(directory, "download", name)
-      if (!intact()) throw new Error(`${file} does not match Debian's checksum`)
+      const isIntact = () => fs.existsSync(file) && hash("sha256", fs.readFileSync(file)) === listed[2]
+      if (!isIntact()) apt(directory, "download", name)
+      if (!isIntact()) throw new Error(`${file} does not match Debian's checksum`)
       return file
     },
   }

@@ -42,7 +42,7 @@ export async function buildImage(
     images.push({
       platform,
       layers: [
-        { description: "runtime", tar: await buildLayerTar(await runtime(platform)) },
+        { description: "runtime", tar: await buildLayerTar(await buildRuntimeFiles(platform)) },
         {
           description: "troupe",
           tar: await buildLayerTar([...program, ...(await fetchKoffiFiles(project, platform))]),
@@ -62,14 +62,14 @@ export async function buildImage(
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
 /** Returns the layer with Node and its libraries, which seldom changes. */
-async function runtime({ architecture }: Platform): Promise<LayerFile[]> {
+async function buildRuntimeFiles({ architecture }: Platform): Promise<LayerFile[]> {
   const node = await fetchNpmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
   const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })
   return [
     {
       path: "bin/node",
       content: node.get("bin/node") ?? Buffer.alloc(0),
-      executable: true,
+      isExecutable: true,
       capabilities: Object.values(capabilities),
     },
     { path: "usr/share/doc/node/LICENSE", content: node.get("LICENSE") ?? Buffer.alloc(0) },

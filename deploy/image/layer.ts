@@ -8,7 +8,7 @@ export type LayerFile =
   | {
       readonly path: string
       readonly content: Uint8Array
-      readonly executable?: boolean
+      readonly isExecutable?: boolean
       readonly capabilities?: number[]
     }
   | { readonly path: string; readonly directoryMode: number }
@@ -36,7 +36,7 @@ export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer
       pack.entry({ ...common, type: "directory", mode: file.directoryMode })
       continue
     }
-    const mode = file.executable ? 0o755 : 0o644
+    const mode = file.isExecutable ? 0o755 : 0o644
     if (file.capabilities === undefined) {
       pack.entry({ ...common, mode }, Buffer.from(file.content))
       continue

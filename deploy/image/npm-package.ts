@@ -25,12 +25,13 @@ export async function fetchNpmFiles(
   const { version, integrity } = locked
   const directory = getCacheDirectory("npm")
   const archive = path.join(directory, `${name.replace("@", "").replace("/", "-")}-${version}.tgz`)
-  const intact = () =>
+  const isIntact = () =>
     fs.existsSync(archive) && `sha512-${hash("sha512", fs.readFileSync(archive), "base64")}` === integrity
-  if (!intact()) {
+  if (!isIntact()) {
     const args = ["pack", `${name}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })
-    if (!intact()) throw new Error(`${name} ${version}: the download does not match the checksum in package-lock.json`)
+    if (!isIntact())
+      throw new Error(`${name} ${version}: the download does not match the checksum in package-lock.json`)
   }
   return extractFromTar(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), wanted)
 }
@@ -41,7 +42,7 @@ export async function fetchNpmFiles(
  */
 export async function extractFromTar(
   archive: Uint8Array,
-  nameOf: (file: string) => string,
+  normalizeName: (file: string) => string,
   wanted: readonly string[],
 ): Promise<Map<string, Buffer>> {
   const files = new Map<string, Buffer>()
@@ -49,7 +50,7 @@ export async function extractFromTar(
   const extract = tar.extract()
   extract.end(Buffer.from(archive))
   for await (const entry of extract) {
-    const name = nameOf(entry.header.name)
+    const name = normalizeName(entry.header.name)
     const chunks: Buffer[] = []
     for await (const chunk of entry) chunks.push(chunk as Buffer)
     if (entry.header.type === "symlink") {

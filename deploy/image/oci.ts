@@ -39,29 +39,29 @@ const media = {
 /** Writes a multi-platform OCI image layout as a tar file. Returns the digest of its index. */
 export async function writeArchive(file: string, name: string, images: readonly PlatformImage[]): Promise<string> {
   const blobs = new Map<string, Uint8Array>()
-  const blob = (mediaType: string, bytes: Uint8Array): Descriptor => {
+  const addBlob = (mediaType: string, bytes: Uint8Array): Descriptor => {
     const digest = `sha256:${hash("sha256", bytes)}`
     blobs.set(digest, bytes)
     return { mediaType, digest, size: bytes.length }
   }
-  const json = (mediaType: string, value: object) => blob(mediaType, Buffer.from(JSON.stringify(value)))
+  const addJson = (mediaType: string, value: object) => addBlob(mediaType, Buffer.from(JSON.stringify(value)))
 
   const manifests = images.map(({ platform, layers, entrypoint, environment }) => {
-    const config = json(media.config, {
+    const config = addJson(media.config, {
       ...platform,
       config: { Entrypoint: entrypoint, Env: environment, WorkingDir: "/" },
       rootfs: { type: "layers", diff_ids: layers.map((layer) => `sha256:${hash("sha256", layer.tar)}`) },
       history: layers.map(({ description }) => ({ created_by: description })),
     })
-    const manifest = json(media.manifest, {
+    const manifest = addJson(media.manifest, {
       schemaVersion: 2,
       mediaType: media.manifest,
       config,
-      layers: layers.map((layer) => blob(media.layer, compressed(layer.tar))),
+      layers: layers.map((layer) => addBlob(media.layer, compressLayer(layer.tar))),
     })
     return { ...manifest, platform }
   })
-  const index = json(media.index, { schemaVersion: 2, mediaType: media.index, manifests })
+  const index = addJson(media.index, { schemaVersion: 2, mediaType: media.index, manifests })
   const tag = name.slice(name.lastIndexOf(":") + 1)
   // containerd reads the image name from the first annotation. Other tools read the tag from the second.
   const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": tag }
@@ -81,10 +81,10 @@ export async function writeArchive(file: string, name: string, images: readonly 
 }
 
 /** Compresses a layer. The result is cached, because compressing Node takes ten seconds. */
-function compressed(tar: Uint8Array): Uint8Array {
-  const kept = path.join(getCacheDirectory("layers"), `${hash("sha256", tar)}.zlib-${process.versions.zlib}.gz`)
-  if (fs.existsSync(kept)) return fs.readFileSync(kept)
+function compressLayer(tar: Uint8Array): Uint8Array {
+  const cacheFile = path.join(getCacheDirectory("layers"), `${hash("sha256", tar)}.zlib-${process.versions.zlib}.gz`)
+  if (fs.existsSync(cacheFile)) return fs.readFileSync(cacheFile)
   const bytes = gzipSync(tar, { level: 9 })
-  writeAtomically(kept, bytes)
+  writeAtomically(cacheFile, bytes)
   return bytes
 }

@@ -60,15 +60,15 @@ const nodeModules: Plugin = {
       if (kind === "dynamic-import") return { path, external: true }
       return { path, namespace: kind === "require-call" ? "node-required" : "node-imported", sideEffects: false }
     })
-    const taken = (path: string) => `process.getBuiltinModule("${path}")`
+    const formatLoadCall = (path: string) => `process.getBuiltinModule("${path}")`
     build.onLoad({ filter: /.*/, namespace: "node-required" }, ({ path }) => ({
-      contents: `module.exports = ${taken(path)}`,
+      contents: `module.exports = ${formatLoadCall(path)}`,
     }))
     build.onLoad({ filter: /.*/, namespace: "node-imported" }, ({ path }) => {
       const names = Object.keys(process.getBuiltinModule(path) ?? {}).filter((name) => /^\w+$/.test(name))
       const lines = names.map((name) => `const $${name} = /* @__PURE__ */ (() => all.${name})()`)
       const exported = names.map((name) => `$${name} as ${name}`)
-      const all = `const all = /* @__PURE__ */ ${taken(path)}\nexport default all`
+      const all = `const all = /* @__PURE__ */ ${formatLoadCall(path)}\nexport default all`
       return { contents: [all, ...lines, `export { ${exported.join(", ")} }`].join("\n") }
     })
   },
@@ -117,13 +117,13 @@ export async function bundleProgram(project: string): Promise<LayerFile[]> {
     { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildPageFiles())) },
     {
       path: licencesFile,
-      content: licences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
+      content: collectLicences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
     },
   ]
 }
 
 /** Collects our licence and those of the bundled libraries. */
-function licences(project: string, inputs: readonly string[]): Buffer {
+function collectLicences(project: string, inputs: readonly string[]): Buffer {
   const packages = new Set<string>()
   for (const input of inputs) {
     const found = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input)
@@ -153,25 +153,25 @@ export async function fetchKoffiFiles(project: string, { architecture }: Platfor
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
 export function buildLauncherFiles(): LayerFile[] {
-  const program = (name: string, script: string): LayerFile => ({
+  const createLauncher = (name: string, script: string): LayerFile => ({
     path: name,
-    executable: true,
+    isExecutable: true,
     content: Buffer.from(`#!${node.join(" ")}\n${script}\n`),
   })
-  const daemon = (name: string) =>
+  const formatDaemonScript = (name: string) =>
     `import("/${bundleDirectory}/${name}.mjs").then(({ start }) => start(process.argv.slice(2)))`
   const command = `import("${mainFile}")`
   // MetalLB has one image for each daemon, so its operator passes flags but no command. The environment variables
   // identify the daemon.
   const start = `const { METALLB_NODE_NAME, METALLB_DEPLOYMENT } = process.env
 if (!process.argv[2]?.startsWith("-")) ${command}
-else if (METALLB_NODE_NAME) ${daemon("speaker")}
-else if (METALLB_DEPLOYMENT) ${daemon("controller")}
+else if (METALLB_NODE_NAME) ${formatDaemonScript("speaker")}
+else if (METALLB_DEPLOYMENT) ${formatDaemonScript("controller")}
 else ${command}`
   return [
-    program("controller", daemon("controller")),
-    program("speaker", daemon("speaker")),
-    program("troupe", command),
-    program("start", start),
+    createLauncher("controller", formatDaemonScript("controller")),
+    createLauncher("speaker", formatDaemonScript("speaker")),
+    createLauncher("troupe", command),
+    createLauncher("start", start),
   ]
 }

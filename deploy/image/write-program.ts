@@ -18,5 +18,5 @@ for (const file of [...(await bundleProgram(project)), ...buildLauncherFiles(), 
   if (!("content" in file)) throw new Error(`${file.path} is not a regular file`)
   const target = path.join(directory, file.path)
   fs.mkdirSync(path.dirname(target), { recursive: true })
-  fs.writeFileSync(target, file.content, { mode: file.executable ? 0o755 : 0o644 })
+  fs.writeFileSync(target, file.content, { mode: file.isExecutable ? 0o755 : 0o644 })
 }

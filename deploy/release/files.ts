@@ -22,7 +22,7 @@ export const readPackageJson = (project: string): Package =>
   JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as Package
 
 /** Builds a reproducible .tgz archive. */
-const archive = async (files: readonly LayerFile[]): Promise<Buffer> =>
+const buildArchive = async (files: readonly LayerFile[]): Promise<Buffer> =>
   promisify(gzip)(await buildLayerTar(files), { level: 9 })
 
 /** Packages the chart as `helm package` does, with `repository` as its default image. */
@@ -32,7 +32,7 @@ export function buildChartArchive(project: string, repository = placeholderRepos
     .readdirSync(chart, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== ".helmignore")
     .map((entry) => path.join(entry.parentPath, entry.name))
-  return archive(
+  return buildArchive(
     files.map((file) => ({
       path: `troupe/${path.relative(chart, file)}`,
       content: Buffer.from(fs.readFileSync(file, "utf8").replaceAll(placeholderRepository, repository)),
@@ -48,13 +48,13 @@ export function renderManifests(project: string, repository = placeholderReposit
     readonly resources: readonly string[]
   }
   const documents = kustomization.resources.map((file) => {
-    const text = fs
+    const readText = fs
       .readFileSync(path.join(directory, file), "utf8")
       .replace(/^---\n/, "")
       .trimEnd()
     return kustomization.images.reduce(
       (changed, { name, newTag }) => changed.replaceAll(`image: ${name}\n`, `image: ${repository}:${newTag}\n`),
-      `${text}\n`,
+      `${readText}\n`,
     )
   })
   return documents.join("---\n")
@@ -68,7 +68,7 @@ export async function buildCommandArchive(project: string): Promise<Buffer> {
   const { name, version, description, license, engines, bin, dependencies, optionalDependencies } =
     readPackageJson(project)
   const programs = [...new Set(Object.values(bin)), "bin/with-node.mjs"]
-  const text = (file: string) => fs.readFileSync(path.join(project, file), "utf8")
+  const readText = (file: string) => fs.readFileSync(path.join(project, file), "utf8")
   const described = {
     name,
     version,
@@ -82,14 +82,14 @@ export async function buildCommandArchive(project: string): Promise<Buffer> {
   }
   const files = new Map<string, string>([
     ["package.json", `${JSON.stringify(described, null, 2)}\n`],
-    ...["LICENSE", "README.md", "CHANGELOG.md"].map((file): [string, string] => [file, text(file)]),
-    ...programs.map((file): [string, string] => [file, text(file).replaceAll("../cli/main.ts", "../app/main.mjs")]),
+    ...["LICENSE", "README.md", "CHANGELOG.md"].map((file): [string, string] => [file, readText(file)]),
+    ...programs.map((file): [string, string] => [file, readText(file).replaceAll("../cli/main.ts", "../app/main.mjs")]),
   ])
-  return archive([
+  return buildArchive([
     ...[...files].map(([file, content]) => ({
       path: `package/${file}`,
       content: Buffer.from(content),
-      executable: programs.includes(file),
+      isExecutable: programs.includes(file),
     })),
     ...(await bundleProgram(project)).map((file) => ({
       ...file,

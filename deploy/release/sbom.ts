@@ -5,7 +5,7 @@ import type { LayerFile } from "../image/layer.ts"
 interface Bom {
   readonly metadata: object
   readonly components: readonly object[]
-  readonly [field: string]: unknown
+  readonly [readField: string]: unknown
 }
 
 /**
@@ -18,7 +18,7 @@ export function buildSbom(project: string, debian: readonly LayerFile[]): string
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
   ) as Bom
   const { timestamp: _, ...metadata } = sbom.metadata as { readonly timestamp?: string }
-  const components = [...sbom.components, ...debian.flatMap(debianComponent)]
+  const components = [...sbom.components, ...debian.flatMap(toDebianComponents)]
   const serial = createHash("sha256").update(JSON.stringify(components)).digest("hex")
   // A version 8 UUID (RFC 9562 §5.8).
   const uuid = `${serial.slice(0, 8)}-${serial.slice(8, 12)}-8${serial.slice(13, 16)}-8${serial.slice(17, 20)}-${serial.slice(20, 32)}`
@@ -26,11 +26,11 @@ export function buildSbom(project: string, debian: readonly LayerFile[]): string
 }
 
 /** Converts a dpkg record in the image to an SBOM component. Other files yield none. */
-function debianComponent(file: LayerFile): readonly object[] {
+function toDebianComponents(file: LayerFile): readonly object[] {
   if (!file.path.startsWith("var/lib/dpkg/status.d/") || !("content" in file)) return []
   const record = Buffer.from(file.content).toString("utf8")
-  const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(record)?.[1] ?? ""
-  const [name, version, architecture] = [field("Package"), field("Version"), field("Architecture")]
+  const readField = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(record)?.[1] ?? ""
+  const [name, version, architecture] = [readField("Package"), readField("Version"), readField("Architecture")]
   const purl = `pkg:deb/debian/${name}@${encodeURIComponent(version)}?arch=${architecture}`
   return [{ "bom-ref": purl, type: "library", name, version, purl }]
 }

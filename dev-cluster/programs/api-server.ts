@@ -19,7 +19,7 @@ import { isInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { ApiCall } from "../roles.ts"
 import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
-import { getProgramPath, missingProgramsReason } from "./build.ts"
+import { getProgramPath, findMissingBuildPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
@@ -41,7 +41,7 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
   if (!(await isInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
-  const reason = missingProgramsReason()
+  const reason = findMissingBuildPrerequisite()
   return reason === undefined
     ? { etcd: "etcd", kubeApiServer: () => getProgramPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
@@ -90,11 +90,11 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
     const audit = buildAuditArguments(directory)
     // Another process may take the free port first.
     for (let attempt = 1; ; attempt++) {
-      const port = await freePort()
+      const port = await findFreePort()
       const kubeconfig = path.join(directory, "kubeconfig")
       writeKubeconfig(kubeconfig, `https://127.0.0.1:${port}`, authority, token)
       const tryStart = () => {
-        const child = launch(server, [...onLoopback(port), ...audit], directory, "kube-apiserver")
+        const child = launch(server, [...buildLoopbackArguments(port), ...audit], directory, "kube-apiserver")
         children.push(child)
         return waitUntilReady(child, directory, kubeconfig)
       }
@@ -104,11 +104,11 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
           await endAll()
           putBack()
           children.push(startEtcd(found.etcd, directory))
-          if (!(await tryStart())) throw startFailure(directory)
+          if (!(await tryStart())) throw createStartError(directory)
         }
       }
       if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedCalls(directory) }
-      if (attempt === portAttempts) throw startFailure(directory)
+      if (attempt === portAttempts) throw createStartError(directory)
     }
   } catch (error) {
     await stop()
@@ -116,7 +116,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   }
 }
 
-const startFailure = (directory: string): Error => {
+const createStartError = (directory: string): Error => {
   const lines = readFileSync(path.join(directory, "kube-apiserver.log"), "utf8").split("\n")
   return new Error(`kube-apiserver does not start:\n${lines.slice(-12).join("\n")}`)
 }
@@ -186,7 +186,7 @@ export const buildServerArguments = (directory: string): readonly string[] => [
   "--profiling=false",
 ]
 
-const onLoopback = (port: number): readonly string[] => [
+const buildLoopbackArguments = (port: number): readonly string[] => [
   "--etcd-servers=unix://etcd.sock:0",
   "--bind-address=127.0.0.1",
   "--advertise-address=127.0.0.1",
@@ -212,16 +212,16 @@ const hasExited = (child: ChildProcess): boolean =>
 /** Waits for `/readyz`. Returns false if the process has exited. */
 async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig: string): Promise<boolean> {
   const certificate = path.join(directory, authority)
-  const written = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
-  await pollUntil("the API server's certificate", startWithinMs, async () => hasExited(child) || written())
+  const isWritten = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
+  await pollUntil("the API server's certificate", startWithinMs, async () => hasExited(child) || isWritten())
   if (hasExited(child)) return false
   const cluster = await loadCluster({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
     await pollUntil("the API server to be ready", startWithinMs, async () => {
-      const answer = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
-      if (answer.ok) answer.value.destroy()
-      return hasExited(child) || answer.ok
+      const response = await cluster.value.open({ verb: "get", path: "/readyz", resource: "readyz" })
+      if (response.ok) response.value.destroy()
+      return hasExited(child) || response.ok
     })
     return !hasExited(child)
   } finally {
@@ -242,7 +242,7 @@ export function writeKubeconfig(file: string, server: string, authority: string,
   writeFileSync(file, JSON.stringify(content), { mode: 0o600 })
 }
 
-function freePort(): Promise<number> {
+function findFreePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer()
     server.on("error", reject)

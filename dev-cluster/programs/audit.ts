@@ -34,10 +34,10 @@ export function readAuditedCalls(directory: string): readonly ApiCall[] {
     const verb = asString(event["verb"])
     // A server-side apply that creates the object needs both rights.
     const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
-    for (const each of isCreated ? [verb, "create"] : [verb]) {
+    for (const requiredVerb of isCreated ? [verb, "create"] : [verb]) {
       const call: ApiCall = omitUndefined({
         account: asString(getObjectAt(event, "user")["username"]).slice(accountPrefix.length),
-        verb: each,
+        verb: requiredVerb,
         group: asString(target["apiGroup"]),
         resource: `${asString(target["resource"])}${subresource && `/${subresource}`}`,
         namespace: asString(target["namespace"]) || undefined,

@@ -11,9 +11,9 @@ const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler
 export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
-const version = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
+const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
 /** The Kubernetes version in go.mod, such as `v1.34.4`. */
-export const kubernetesVersion = version("k8s.io/kubernetes")
+export const kubernetesVersion = readModuleVersion("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
 // Version stamps, as in the upstream builds. Helm uses the Kubernetes version when it renders without a cluster.
@@ -21,7 +21,7 @@ const stamped = {
   "k8s.io/component-base/version.gitVersion": kubernetesVersion,
   "k8s.io/component-base/version.gitMajor": "1",
   "k8s.io/component-base/version.gitMinor": minor,
-  "helm.sh/helm/v3/internal/version.version": version("helm.sh/helm/v3"),
+  "helm.sh/helm/v3/internal/version.version": readModuleVersion("helm.sh/helm/v3"),
   "helm.sh/helm/v3/pkg/chartutil.k8sVersionMajor": "1",
   "helm.sh/helm/v3/pkg/chartutil.k8sVersionMinor": minor,
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMajor": "1",
@@ -41,8 +41,8 @@ export const kubernetesPrograms = defineGoPrograms({
 })
 
 /** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
-export const missingProgramsReason = kubernetesPrograms.missing
-export const areProgramsBuilt = kubernetesPrograms.built
+export const findMissingBuildPrerequisite = kubernetesPrograms.findMissingPrerequisite
+export const areProgramsBuilt = kubernetesPrograms.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
 export const getProgramPath = async (name: ProgramName): Promise<string> =>
   path.join(await kubernetesPrograms.directory(), name)

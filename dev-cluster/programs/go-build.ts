@@ -22,9 +22,9 @@ export interface GoModule {
 
 export interface GoPrograms {
   /** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
-  readonly missing: () => string | undefined
+  readonly findMissingPrerequisite: () => string | undefined
   /** Returns true if the binaries are cached. */
-  readonly built: () => boolean
+  readonly isBuilt: () => boolean
   /** Returns the directory of the binaries. The first call builds them, which takes minutes. */
   readonly directory: () => Promise<string>
 }
@@ -40,7 +40,7 @@ export const getFastBuildFlags = (stamps: readonly string[] = []): readonly stri
 export function defineGoPrograms(module: GoModule): GoPrograms {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
-  function target(): string {
+  function getCachePath(): string {
     const hash = createHash("sha256")
     for (const file of module.sources) hash.update(read(file))
     hash.update(module.flags.join("\n"))
@@ -48,14 +48,14 @@ export function defineGoPrograms(module: GoModule): GoPrograms {
     return path.join(cache, "troupe", `${module.name}-${hash.digest("hex").slice(0, 12)}`)
   }
 
-  function missing(): string | undefined {
-    if (existsSync(target())) return undefined
+  function findMissingPrerequisite(): string | undefined {
+    if (existsSync(getCachePath())) return undefined
     const [, major = "1", minor = "0"] = /^go (\d+)\.(\d+)/m.exec(read("go.mod")) ?? []
     const version = spawnSync(findGoBinary(), ["env", "GOVERSION"], { encoding: "utf8", env: getGoEnvironment() })
     if (version.status !== 0) return `needs Go ${major}.${minor}`
     const [, haveMajor = "0", haveMinor = "0"] = /^go(\d+)\.(\d+)/.exec(version.stdout) ?? []
-    const enough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
-    return enough ? undefined : `needs Go ${major}.${minor}, found ${version.stdout.trim()}`
+    const isRecentEnough = Number(haveMajor) * 1000 + Number(haveMinor) >= Number(major) * 1000 + Number(minor)
+    return isRecentEnough ? undefined : `needs Go ${major}.${minor}, found ${version.stdout.trim()}`
   }
 
   /**
@@ -63,31 +63,35 @@ export function defineGoPrograms(module: GoModule): GoPrograms {
    * is renamed into place.
    */
   async function directory(): Promise<string> {
-    const cached = target()
+    const cached = getCachePath()
     if (existsSync(cached)) return cached
     mkdirSync(path.dirname(cached), { recursive: true })
-    const own = mkdtempSync(path.join(path.dirname(cached), "build-"))
+    const temporary = mkdtempSync(path.join(path.dirname(cached), "build-"))
     try {
-      await runGo(module.directory, ["build", ...module.flags, "-o", `${own}/`, ...module.packages])
-      module.finish?.(own)
+      await runGo(module.directory, ["build", ...module.flags, "-o", `${temporary}/`, ...module.packages])
+      module.finish?.(temporary)
       try {
-        renameSync(own, cached)
+        renameSync(temporary, cached)
       } catch (error) {
         if (!existsSync(cached)) throw error
       }
       return cached
     } finally {
-      rmSync(own, { recursive: true, force: true })
+      rmSync(temporary, { recursive: true, force: true })
     }
   }
 
-  return { missing, built: () => existsSync(target()), directory }
+  return { findMissingPrerequisite, isBuilt: () => existsSync(getCachePath()), directory }
 }
 
 /** If `url` is the main module, builds the binaries and prints their directory. */
-export async function buildIfMain(url: string, description: string, { missing, directory }: GoPrograms): Promise<void> {
+export async function buildIfMain(
+  url: string,
+  description: string,
+  { findMissingPrerequisite, directory }: GoPrograms,
+): Promise<void> {
   if (url !== pathToFileURL(process.argv[1] ?? "").href) return
-  const reason = missing()
+  const reason = findMissingPrerequisite()
   if (reason !== undefined) {
     console.error(`${description} cannot be built: ${reason}`)
     process.exitCode = 1

@@ -74,7 +74,7 @@ export function createSimulatedClient(
       neighbors.set(ip, owner)
       return { ok: true, text: `${name} reply from ${macs.get(owner) ?? owner}`, ms }
     },
-    learnedMac: async (ip) => neighbors.get(ip),
+    getLearnedMac: async (ip) => neighbors.get(ip),
     // There is no cache, so each request resolves the address again.
     forgetMac: async () => undefined,
   }

@@ -42,8 +42,8 @@ export function startSimulatedSpeaker(
     tls: tls.value,
     namespace: flags.value.text("namespace"),
     ports,
-    answer: () => undefined,
-    signalled: killed.promise,
+    setHealthHandlers: () => undefined,
+    shutdownRequested: killed.promise,
     simulation: { environment: network.boot(host), inlineThreads },
   })
     .then((code) => `exit code ${code}`, String)
@@ -68,13 +68,13 @@ export function startSimulatedSpeaker(
  */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({
-    layer2: inline(layer2, layer2Actor),
-    bgp: inline(bgp, bgpActor),
-    bfd: bfd && inline(bfd, bfdActor),
-    gossip: gossip && inline(gossip, gossipActor),
+    layer2: toInlineEntry(layer2, layer2Actor),
+    bgp: toInlineEntry(bgp, bgpActor),
+    bfd: bfd && toInlineEntry(bfd, bfdActor),
+    gossip: gossip && toInlineEntry(gossip, gossipActor),
   })
 
-const inline = <Message>({ config }: ThreadEntry<Message>, actor: object): ThreadEntry<Message> => ({
+const toInlineEntry = <Message>({ config }: ThreadEntry<Message>, actor: object): ThreadEntry<Message> => ({
   kind: "inline",
   actor: actor as Actor<unknown, unknown, Message>,
   config,

@@ -28,11 +28,11 @@ export class SimulatedDatagrams {
     this.#segments = segments
   }
 
-  port(host: SimulatedHost): DatagramSocketApi {
+  createSocketApi(host: SimulatedHost): DatagramSocketApi {
     return {
       open: (at, on) => {
         const key = `${host.name} ${at.address} ${at.port} ${at.interface ?? ""}`
-        if (this.#fabric.sourceOf(host, at.address) === undefined && !isAny(at.address))
+        if (this.#fabric.selectSource(host, at.address) === undefined && !isWildcard(at.address))
           return toNetworkFailure("EADDRNOTAVAIL", `${at.address} is not an address of ${host.name}`)
         if (this.#sockets.get(key)?.process.isDead === false)
           return toNetworkFailure("EADDRINUSE", `UDP ${at.address} port ${at.port} is in use`)
@@ -41,7 +41,7 @@ export class SimulatedDatagrams {
         const isOpen = () => this.#sockets.get(key) === socket && !socket.process.isDead
         const value: DatagramSocket = {
           send: (bytes, to) => {
-            const source = this.#fabric.sourceOf(host, at.address, to.address)
+            const source = this.#fabric.selectSource(host, at.address, to.address)
             if (!isOpen() || source === undefined) return toNetworkFailure("ENETUNREACH", `no route to ${to.address}`)
             this.#send(socket, bytes.slice(), { address: source, port: at.port }, to)
             return { ok: true, value: undefined }
@@ -57,7 +57,7 @@ export class SimulatedDatagrams {
 
   #send(from: Socket, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
     const { schedule } = this.#fabric
-    const target = this.#fabric.hostOf(to.address)
+    const target = this.#fabric.findHost(to.address)
     const out = this.#findNic(from.host, source.address)
     if (target === undefined || out?.up === false || this.#fabric.shouldDrop(from.host, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from.host, target), "datagram", () => {
@@ -74,8 +74,10 @@ export class SimulatedDatagrams {
   }
 
   #findNic(host: SimulatedHost, address: string): NetworkInterface | undefined {
-    const nics = this.#segments.port(host).interfaces()
-    return nics.ok ? nics.value.find(({ addresses }) => addresses.some((each) => each.address === address)) : undefined
+    const nics = this.#segments.createSocketApi(host).interfaces()
+    return nics.ok
+      ? nics.value.find(({ addresses }) => addresses.some((entry) => entry.address === address))
+      : undefined
   }
 
   #find(host: SimulatedHost, to: Endpoint, nic: string): Socket | undefined {
@@ -89,4 +91,4 @@ export class SimulatedDatagrams {
   }
 }
 
-const isAny = (address: string): boolean => address === "0.0.0.0" || address === "::"
+const isWildcard = (address: string): boolean => address === "0.0.0.0" || address === "::"

@@ -77,9 +77,9 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
         immediate: (run) => schedule.defer(process, "run", run),
         random: schedule.random,
         network: { openUdp: udp.open(host), listenTcp: tcp.listen(host), connectTcp: tcp.connect(host) },
-        packets: segments.port(host),
-        datagrams: datagrams.port(host),
-        interleave: true,
+        packets: segments.createSocketApi(host),
+        datagrams: datagrams.createSocketApi(host),
+        shouldInterleave: true,
       }
     },
     network: {
@@ -90,32 +90,32 @@ export function simulate(seed: number, options: SimulatorOptions = {}): Simulato
         fabric.conditions = { ...fabric.conditions, ...conditions }
       },
       kill(name) {
-        const host = fabric.named(name)
+        const host = fabric.getHost(name)
         host.process.isDead = true
         host.isPoweredOn = false
       },
       killProcess(name) {
-        fabric.named(name).process.isDead = true
+        fabric.getHost(name).process.isDead = true
       },
       pause(name, scope = "machine") {
-        const host = fabric.named(name)
+        const host = fabric.getHost(name)
         host.process.isPaused = true
         host.isKernelRunning = scope === "process"
       },
       resume(name) {
-        const host = fabric.named(name)
+        const host = fabric.getHost(name)
         host.isKernelRunning = true
         schedule.resume(host.process)
       },
-      setLink: (name, networkInterface, up) => segments.setLink(name, networkInterface, up),
+      setLink: (name, networkInterface, isUp) => segments.setLink(name, networkInterface, isUp),
     },
     async settle(promise, within) {
-      let done = false
+      let isSettled = false
       const finish = () => {
-        done = true
+        isSettled = true
       }
       promise.then(finish, finish)
-      await runUntil(() => done, within)
+      await runUntil(() => isSettled, within)
       return promise
     },
     runFor: (ms) => schedule.stepAll(schedule.nowMs + ms),

@@ -44,7 +44,7 @@ export interface NetworkControl {
   pause(host: string, scope?: "machine" | "process"): void
   resume(host: string): void
   /** Sets the carrier state of an interface. */
-  setLink(host: string, networkInterface: string, up: boolean): void
+  setLink(host: string, networkInterface: string, isUp: boolean): void
 }
 
 /** The simulated hosts and the reachability between them. */
@@ -86,32 +86,33 @@ export class SimulatedFabric {
     return host
   }
 
-  hostOf(address: string): SimulatedHost | undefined {
+  findHost(address: string): SimulatedHost | undefined {
     return this.#byAddress.get(address)
   }
 
-  named(name: string): SimulatedHost {
+  getHost(name: string): SimulatedHost {
     const host = this.hosts.get(name)
     if (host === undefined) throw new Error(`simulation: no host ${name}`)
     return host
   }
 
   /** Returns the source address of a socket that is bound to `bound`, or undefined if the host has no such address. */
-  sourceOf(host: SimulatedHost, bound: string, to?: string): string | undefined {
+  selectSource(host: SimulatedHost, bound: string, to?: string): string | undefined {
     if (bound !== "0.0.0.0" && bound !== "::") return host.addresses.includes(bound) ? bound : undefined
-    const version = isIPv6(to ?? bound)
-    return host.addresses.find((address) => isIPv6(address) === version)
+    const isIpv6 = isIPv6(to ?? bound)
+    return host.addresses.find((address) => isIPv6(address) === isIpv6)
   }
 
   cut(a: string, b: string | undefined, plane: TrafficKind | undefined): void {
-    for (const each of planes) if (plane === undefined || plane === each) this.#cuts[each].add(pair(a, b ?? "*"))
+    for (const candidate of planes)
+      if (plane === undefined || plane === candidate) this.#cuts[candidate].add(toPairKey(a, b ?? "*"))
   }
 
   restore(a: string | undefined, b: string | undefined): void {
     for (const cuts of planes.map((plane) => this.#cuts[plane])) {
       if (a === undefined) cuts.clear()
-      else if (b !== undefined) cuts.delete(pair(a, b))
-      else for (const each of cuts) if (each.split("|").includes(a)) cuts.delete(each)
+      else if (b !== undefined) cuts.delete(toPairKey(a, b))
+      else for (const candidate of cuts) if (candidate.split("|").includes(a)) cuts.delete(candidate)
     }
   }
 
@@ -125,11 +126,11 @@ export class SimulatedFabric {
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
     if (!b.isPoweredOn || cuts.size === 0) return b.isPoweredOn
-    return ![pair(a.name, b.name), pair(a.name, "*"), pair(b.name, "*")].some((cut) => cuts.has(cut))
+    return ![toPairKey(a.name, b.name), toPairKey(a.name, "*"), toPairKey(b.name, "*")].some((cut) => cuts.has(cut))
   }
 
   /** Returns true if the host's kernel is running. */
-  answers(host: SimulatedHost): boolean {
+  isResponsive(host: SimulatedHost): boolean {
     return host.isPoweredOn && host.isKernelRunning
   }
 
@@ -147,7 +148,7 @@ export class SimulatedFabric {
 
 const planes: readonly TrafficKind[] = ["sockets", "frames"]
 
-function pair(a: string, b: string): string {
+function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
 }
 
@@ -169,7 +170,7 @@ export class PortTable<Handlers> {
 
   /** Binds a port. Port 0 selects a free one. */
   bind(host: SimulatedHost, { address, port }: Endpoint, on: Handlers): Result<BoundPort<Handlers>, NetworkError> {
-    if (this.#fabric.sourceOf(host, address) === undefined)
+    if (this.#fabric.selectSource(host, address) === undefined)
       return toNetworkFailure("EADDRNOTAVAIL", `${address} is not an address of ${host.name}`)
     const local = { address, port: port === 0 ? host.nextPort++ : port }
     const key = `${host.name} ${address} ${local.port}`
@@ -184,7 +185,7 @@ export class PortTable<Handlers> {
 
   /** Returns the open socket that receives packets for this destination, if any. */
   find({ address, port }: Endpoint): BoundPort<Handlers> | undefined {
-    const host = this.#fabric.hostOf(address)
+    const host = this.#fabric.findHost(address)
     if (host === undefined) return undefined
     const socket =
       this.#sockets.get(`${host.name} ${address} ${port}`) ??

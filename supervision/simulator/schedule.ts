@@ -42,7 +42,7 @@ export class SimulationScheduler {
 
   constructor(seed: number, maxSteps = stepLimit) {
     this.#maxSteps = maxSteps
-    this.random = seeded(seed)
+    this.random = createSeededRandom(seed)
   }
 
   defer(process: SimulatedProcess | undefined, label: string, run: () => void): Cancel {
@@ -113,13 +113,13 @@ export class SimulationScheduler {
           reject(error instanceof Error ? error : new Error(String(error)))
         }
       }
-      const round = () => {
+      const scheduleRound = () => {
         if (!isBusy) return
         for (let i = 0; i < stepsPerRound; i++) setImmediate(next)
-        setImmediate(round)
+        setImmediate(scheduleRound)
       }
       next()
-      round()
+      scheduleRound()
     })
   }
 
@@ -160,7 +160,7 @@ export class SimulationScheduler {
   }
 }
 
-function seeded(seed: number): Random {
+function createSeededRandom(seed: number): Random {
   const generator = xoroshiro128plus(seed)
   // Discard the first values, which are similar for similar seeds.
   for (let skip = 0; skip < 32; skip++) generator.next()

@@ -45,27 +45,29 @@ export class SimulatedSegments {
   /** Attaches a host's interfaces. They keep their MAC addresses across reboots. */
   plug(host: SimulatedHost, interfaces: readonly SimulatedInterface[]): void {
     const macs = new Map(this.#nics.get(host.name)?.map(({ name, mac }) => [name, mac]))
-    const nics = interfaces.map((each, at) => {
-      const mac = macs.get(each.parent ?? each.name) ?? this.#nextMac()
-      macs.set(each.name, mac)
-      const ownGroups = new Set(each.addresses.filter(isIPv6).map((address) => `3333ff${lastThreeBytes(address)}`))
-      return { ...each, host, index: at + 2, mac, macText: hex(mac), ownGroups, up: true }
+    const nics = interfaces.map((candidate, at) => {
+      const mac = macs.get(candidate.parent ?? candidate.name) ?? this.#nextMac()
+      macs.set(candidate.name, mac)
+      const ownGroups = new Set(
+        candidate.addresses.filter(isIPv6).map((address) => `3333ff${getLastThreeBytes(address)}`),
+      )
+      return { ...candidate, host, index: at + 2, mac, macText: toHex(mac), ownGroups, up: true }
     })
     this.#nics.set(host.name, nics)
   }
 
   setLink(host: string, name: string, up: boolean): void {
-    const nic = this.#nics.get(host)?.find((each) => each.name === name)
+    const nic = this.#nics.get(host)?.find((candidate) => candidate.name === name)
     if (nic === undefined) throw new Error(`simulation: ${host} has no interface ${name}`)
     nic.up = up
     for (const changed of this.#watchers.get(host) ?? [])
       this.#fabric.schedule.defer(nic.host.process, "interfaces changed", changed)
   }
 
-  port(host: SimulatedHost): PacketSocketApi {
+  createSocketApi(host: SimulatedHost): PacketSocketApi {
     const nics = () => this.#nics.get(host.name) ?? []
     return {
-      interfaces: () => ({ ok: true, value: nics().map(describe) }),
+      interfaces: () => ({ ok: true, value: nics().map(toNetworkInterface) }),
       watchInterfaces: (changed) => ({ ok: true, value: this.#watch(host.name, changed) }),
       open: (at, on) => {
         const nic = nics().find(({ index }) => index === at.interfaceIndex)
@@ -82,10 +84,10 @@ export class SimulatedSegments {
               return { ok: true, value: undefined }
             },
             joinGroup: (mac) => {
-              socket.groups.add(hex(mac))
+              socket.groups.add(toHex(mac))
               return { ok: true, value: undefined }
             },
-            leaveGroup: (mac) => void socket.groups.delete(hex(mac)),
+            leaveGroup: (mac) => void socket.groups.delete(toHex(mac)),
             close: () => void this.#sockets.delete(socket),
           },
         }
@@ -96,11 +98,11 @@ export class SimulatedSegments {
   #send(from: Nic, frame: Uint8Array): void {
     const { schedule } = this.#fabric
     this.#deliverToKernels(from, frame)
-    const envelope = read(frame)
+    const envelope = classifyFrame(frame)
     for (const socket of this.#sockets) {
       const { nic, process } = socket
       if (process.isDead) this.#sockets.delete(socket)
-      if (process.isDead || nic === from || nic.segment !== from.segment || !isFor(socket, envelope)) continue
+      if (process.isDead || nic === from || nic.segment !== from.segment || !acceptsFrame(socket, envelope)) continue
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "frame", () => {
         if (!nic.up || !this.#fabric.reaches(from.host, nic.host, "frames")) return
@@ -116,17 +118,17 @@ export class SimulatedSegments {
 
   /** Answers ARP requests for the hosts' own addresses, as their kernels would. */
   #deliverToKernels(from: Nic, frame: Uint8Array): void {
-    if (arpOperation(frame) !== 1) return
+    if (readArpOperation(frame) !== 1) return
     const target = frame.subarray(38, 42).join(".")
-    const to = hex(frame.subarray(0, 6))
+    const to = toHex(frame.subarray(0, 6))
     for (const nic of this.#listNics(target)) {
       if (nic === from || nic.segment !== from.segment) continue
-      if (to !== "ffffffffffff" && to !== hex(nic.mac)) continue
+      if (to !== "ffffffffffff" && to !== toHex(nic.mac)) continue
       if (this.#fabric.shouldDrop(from.host, nic.host)) continue
       this.#fabric.schedule.after(undefined, this.#fabric.delayMs(from.host, nic.host), "kernel", () => {
         const isReachable =
-          nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.answers(nic.host)
-        if (isReachable) this.#send(nic, arpReply(frame, nic.mac))
+          nic.up && this.#fabric.reaches(from.host, nic.host, "frames") && this.#fabric.isResponsive(nic.host)
+        if (isReachable) this.#send(nic, buildArpReply(frame, nic.mac))
       })
     }
   }
@@ -155,12 +157,12 @@ interface Envelope {
   readonly passes: Readonly<Record<PacketFilter["frames"], boolean>> | undefined
 }
 
-function read(frame: Uint8Array): Envelope {
+function classifyFrame(frame: Uint8Array): Envelope {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
-  const to = hex(frame.subarray(0, 6))
+  const to = toHex(frame.subarray(0, 6))
   if (frame.length < 14) return { to, passes: undefined }
   const etherType = view.getUint16(12)
-  const arp = arpOperation(frame)
+  const arp = readArpOperation(frame)
   const icmpv6 = etherType === 0x86dd && frame.length > 54 && frame[20] === 58 ? frame[54] : undefined
   const isBfd = etherType === 0x0800 && frame.length >= 42 && frame[23] === 17 && bfdPorts.has(view.getUint16(36))
   const passes = {
@@ -178,15 +180,15 @@ function read(frame: Uint8Array): Envelope {
 }
 
 /** Returns true if the frame passes the NIC's address filter and the socket's packet filter. */
-function isFor({ nic, filter, groups }: Socket, { to, passes }: Envelope): boolean {
+function acceptsFrame({ nic, filter, groups }: Socket, { to, passes }: Envelope): boolean {
   if (passes?.[filter] !== true) return false
   return to === "ffffffffffff" || to === nic.macText || groups.has(to) || nic.ownGroups.has(to)
 }
 
-const arpOperation = (frame: Uint8Array): number | undefined =>
+const readArpOperation = (frame: Uint8Array): number | undefined =>
   frame.length >= 42 && frame[12] === 0x08 && frame[13] === 0x06 ? frame[21] : undefined
 
-function arpReply(request: Uint8Array, mac: Uint8Array): Uint8Array {
+function buildArpReply(request: Uint8Array, mac: Uint8Array): Uint8Array {
   const reply = request.slice()
   reply.set(request.subarray(6, 12), 0)
   reply.set(mac, 6)
@@ -197,12 +199,12 @@ function arpReply(request: Uint8Array, mac: Uint8Array): Uint8Array {
   return reply
 }
 
-function lastThreeBytes(address: string): string {
+function getLastThreeBytes(address: string): string {
   const groups = address.split(":").map((group) => group.padStart(4, "0"))
   return `${groups.at(-2) ?? "0000"}${groups.at(-1) ?? "0000"}`.slice(2)
 }
 
-function describe({ name, index, mac, up, addresses }: Nic): NetworkInterface {
+function toNetworkInterface({ name, index, mac, up, addresses }: Nic): NetworkInterface {
   return {
     name,
     index,
@@ -216,6 +218,6 @@ function describe({ name, index, mac, up, addresses }: Nic): NetworkInterface {
   }
 }
 
-function hex(bytes: Uint8Array): string {
+function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex")
 }

@@ -35,18 +35,18 @@ export class SimulatedSwitch {
     this.#ports.set(port, window)
     if (!window.tryAdd(nowMs, this.options.maxPacketsPerSecond ?? Infinity)) return "drop"
     if (packet.type !== "request") this.#table.set(packet.ip, packet.mac)
-    const replyMac = packet.type === "request" ? this.replyFor(packet.ip) : undefined
+    const replyMac = packet.type === "request" ? this.findReplyMac(packet.ip) : undefined
     return replyMac === undefined ? "forward" : { replyMac }
   }
 
   /** Returns the MAC with which the switch answers requests for the address, or undefined if it floods them. */
-  replyFor(ip: string): string | undefined {
+  findReplyMac(ip: string): string | undefined {
     const learned = this.options.answers === undefined ? undefined : this.#table.get(ip)
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
   /** Returns the MAC that finally receives a packet for `ip` that a client sends to `mac`. */
-  destinationOf(ip: string, mac: string | undefined): string | undefined {
+  resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac
   }
 }

@@ -26,7 +26,7 @@ export class SimulatedTcp {
 
   connect(host: SimulatedHost): Network["connectTcp"] {
     return (to, on) => {
-      const source = this.#fabric.sourceOf(host, to.sourceAddress ?? getWildcardAddress(to.address))
+      const source = this.#fabric.selectSource(host, to.sourceAddress ?? getWildcardAddress(to.address))
       const local = { address: source ?? "", port: host.nextPort++ }
       const side = new Side(this.#fabric, host, local, { address: to.address, port: to.port })
       side.on = on
@@ -36,7 +36,7 @@ export class SimulatedTcp {
       }
       const { schedule } = this.#fabric
       const message = `no answer from ${to.address} port ${to.port} within ${to.timeoutMs} ms`
-      side.opening = schedule.after(host.process, to.timeoutMs, "tcp connect timeout", () =>
+      side.cancelConnectTimeout = schedule.after(host.process, to.timeoutMs, "tcp connect timeout", () =>
         side.close({ code: "ETIMEDOUT", message }),
       )
       this.#sendSyn(side, to)
@@ -47,16 +47,16 @@ export class SimulatedTcp {
   /** Sends the SYN, and retransmits it until the peer responds or the connection is closed. */
   #sendSyn(side: Side, to: Endpoint): void {
     const { schedule } = this.#fabric
-    const target = this.#fabric.hostOf(to.address)
+    const target = this.#fabric.findHost(to.address)
     const delayMs = target === undefined ? retryMs : this.#fabric.delayMs(side.host, target)
     schedule.after(undefined, delayMs, "tcp", () => {
-      if (side.closed || side.process.isDead) return
-      const answered = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
-      if (!answered || !passes(this.#fabric, side.host, target))
+      if (side.isClosed || side.process.isDead) return
+      const canReply = target !== undefined && this.#fabric.reaches(target, side.host, "sockets")
+      if (!canReply || !isDelivered(this.#fabric, side.host, target))
         return void schedule.after(undefined, retryMs, "tcp", () => this.#sendSyn(side, to))
       if (target.process.isDead) return this.#accept(side, to, target)
       // The kernel completes or refuses the handshake even while the process is paused.
-      if (target.process.isPaused && this.#fabric.answers(target)) {
+      if (target.process.isPaused && this.#fabric.isResponsive(target)) {
         if (this.#listeners.find(to) === undefined) return this.#accept(side, to, target)
         schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", () => side.open())
       }
@@ -66,12 +66,12 @@ export class SimulatedTcp {
 
   #accept(side: Side, to: Endpoint, target: SimulatedHost): void {
     const listener = this.#listeners.find(to)
-    const answer = (run: () => void) =>
+    const reply = (run: () => void) =>
       this.#fabric.schedule.after(side.process, this.#fabric.delayMs(target, side.host), "tcp answer", run)
-    if (side.closed) return
+    if (side.isClosed) return
     if (listener === undefined) {
       const message = `${to.address} port ${to.port} refused the connection`
-      answer(() => side.close({ code: "ECONNREFUSED", message }))
+      reply(() => side.close({ code: "ECONNREFUSED", message }))
       return
     }
     const other = new Side(this.#fabric, listener.host, to, side.local)
@@ -79,7 +79,7 @@ export class SimulatedTcp {
     side.peer = other
     other.on = listener.on.connection(other)
     other.open()
-    answer(() => side.open())
+    reply(() => side.open())
   }
 }
 
@@ -93,14 +93,14 @@ class Side implements TcpConnection {
   readonly local: Endpoint
   on: TcpHandlers | undefined
   peer: Side | undefined
-  opening: (() => void) | undefined
-  closed = false
+  cancelConnectTimeout: (() => void) | undefined
+  isClosed = false
   readonly #fabric: SimulatedFabric
-  #opened = false
-  #ended = false
-  #peerEnded = false
+  #isOpen = false
+  #hasEnded = false
+  #hasPeerEnded = false
   readonly #out: Segment[] = []
-  #sending = false
+  #isSending = false
 
   constructor(fabric: SimulatedFabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
     this.#fabric = fabric
@@ -111,59 +111,59 @@ class Side implements TcpConnection {
   }
 
   open(): void {
-    if (this.closed) return
-    if (this.#opened) return this.#pump()
-    this.opening?.()
-    this.#opened = true
+    if (this.isClosed) return
+    if (this.#isOpen) return this.#pump()
+    this.cancelConnectTimeout?.()
+    this.#isOpen = true
     this.on?.opened()
     this.#pump()
   }
 
   send(bytes: Uint8Array): boolean {
-    if (this.closed || this.#ended) return false
+    if (this.isClosed || this.#hasEnded) return false
     this.#push({ kind: "data", bytes: bytes.slice() })
     return true
   }
 
   end(): void {
-    if (this.closed || this.#ended) return
-    this.#ended = true
+    if (this.isClosed || this.#hasEnded) return
+    this.#hasEnded = true
     this.#push({ kind: "end" })
     this.#closeWhenBothEnded()
   }
 
   destroy(): void {
-    if (this.closed) return
-    if (!this.#ended && this.#opened) this.#push({ kind: "end" })
-    this.#ended = true
+    if (this.isClosed) return
+    if (!this.#hasEnded && this.#isOpen) this.#push({ kind: "end" })
+    this.#hasEnded = true
     this.close()
   }
 
   /** Closes this end and calls `on.closed` once, asynchronously. */
   close(error?: NetworkError): void {
-    if (this.closed) return
-    this.closed = true
-    this.opening?.()
+    if (this.isClosed) return
+    this.isClosed = true
+    this.cancelConnectTimeout?.()
     this.#fabric.schedule.defer(this.process, "tcp closed", () => this.on?.closed(error))
   }
 
   #push(segment: Segment): void {
     this.#out.push(segment)
-    if (this.#opened) this.#pump()
+    if (this.#isOpen) this.#pump()
   }
 
   /** Sends all queued segments in order, with one batch in flight at a time. */
   #pump(failingSinceMs?: number): void {
     const { peer } = this
-    if (this.#sending || this.#out.length === 0 || peer === undefined) return
-    this.#sending = true
+    if (this.#isSending || this.#out.length === 0 || peer === undefined) return
+    this.#isSending = true
     const { schedule } = this.#fabric
     const delayMs = this.#fabric.delayMs(this.host, peer.host) + (failingSinceMs === undefined ? 0 : retryMs)
     schedule.after(undefined, delayMs, "tcp", () => {
-      this.#sending = false
+      this.#isSending = false
       if (this.process.isDead) return
-      const target = this.#fabric.named(peer.host.name)
-      if (!passes(this.#fabric, this.host, target)) {
+      const target = this.#fabric.getHost(peer.host.name)
+      if (!isDelivered(this.#fabric, this.host, target)) {
         const sinceMs = failingSinceMs ?? schedule.nowMs
         if (schedule.nowMs - sinceMs < giveUpMs) return this.#pump(sinceMs)
         return this.close({ code: "ETIMEDOUT", message: `${this.remote.address} does not answer any more` })
@@ -178,7 +178,7 @@ class Side implements TcpConnection {
   }
 
   #receive(segment: Segment): void {
-    if (this.closed) {
+    if (this.isClosed) {
       if (segment.kind === "data") {
         this.#out.push({ kind: "reset" })
         this.#pump()
@@ -186,7 +186,7 @@ class Side implements TcpConnection {
       return
     }
     // Data may arrive before the SYN-ACK.
-    if (!this.#opened) this.open()
+    if (!this.#isOpen) this.open()
     this.#fabric.schedule.note(this.host.name, `tcp ${segment.kind} from ${this.remote.address}:${this.remote.port}`)
     switch (segment.kind) {
       case "data":
@@ -194,7 +194,7 @@ class Side implements TcpConnection {
       case "reset":
         return this.close({ code: "ECONNRESET", message: `${this.remote.address} reset the connection` })
       case "end":
-        this.#peerEnded = true
+        this.#hasPeerEnded = true
         if (this.on?.ended === undefined) this.end()
         else this.on.ended()
         this.#closeWhenBothEnded()
@@ -202,10 +202,10 @@ class Side implements TcpConnection {
   }
 
   #closeWhenBothEnded(): void {
-    if (this.#ended && this.#peerEnded) this.close()
+    if (this.#hasEnded && this.#hasPeerEnded) this.close()
   }
 }
 
-function passes(fabric: SimulatedFabric, from: SimulatedHost, to: SimulatedHost): boolean {
+function isDelivered(fabric: SimulatedFabric, from: SimulatedHost, to: SimulatedHost): boolean {
   return fabric.reaches(from, to, "sockets") && !fabric.shouldDrop(from, to)
 }

@@ -18,7 +18,7 @@ export class SimulatedUdp {
       if (!bound.ok) return Promise.resolve(bound)
       const { local, isOpen, close } = bound.value
       const send = (bytes: Uint8Array, to: Endpoint) => {
-        const address = this.#fabric.sourceOf(host, at.address, to.address)
+        const address = this.#fabric.selectSource(host, at.address, to.address)
         if (isOpen() && address !== undefined) this.#send(host, bytes.slice(), { address, port: local.port }, to)
       }
       return Promise.resolve(ok({ local, send, close }))
@@ -27,7 +27,7 @@ export class SimulatedUdp {
 
   #send(from: SimulatedHost, bytes: Uint8Array, source: Endpoint, to: Endpoint): void {
     const { schedule } = this.#fabric
-    const target = this.#fabric.hostOf(to.address)
+    const target = this.#fabric.findHost(to.address)
     if (target === undefined || this.#fabric.shouldDrop(from, target)) return
     schedule.after(undefined, this.#fabric.delayMs(from, target), "udp", () => {
       const socket = this.#ports.find(to)

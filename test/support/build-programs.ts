@@ -5,12 +5,12 @@ import { frrK8sPrograms } from "./frr/frr-k8s/build.ts"
 const builds = { "Kubernetes and Helm": kubernetesPrograms, "frr-k8s": frrK8sPrograms }
 
 for (const [name, programs] of Object.entries(builds)) {
-  const reason = programs.missing()
+  const reason = programs.findMissingPrerequisite()
   if (reason !== undefined) {
     console.log(`Cannot build ${name} (${reason}). The tests that depend on it will be skipped.`)
     continue
   }
-  if (!programs.built()) console.log(`Building ${name}. This is done once and can take ten minutes on two cores.`)
+  if (!programs.isBuilt()) console.log(`Building ${name}. This is done once and can take ten minutes on two cores.`)
   let minutes = 0
   const progress = setInterval(() => console.log(`Still building ${name} after ${++minutes} min.`), 60_000)
   console.log(`${name}: ${await programs.directory()}`)

@@ -65,7 +65,7 @@ const built = (name: string, isBuilt: () => boolean): Prerequisite => {
   return () => (isBuilt() ? undefined : `needs ${name}, which npm run test:all builds with Go`)
 }
 export const kubernetesBuild = built("Kubernetes", areProgramsBuilt)
-export const frrK8sBuild = built("frr-k8s", frrK8sPrograms.built)
+export const frrK8sBuild = built("frr-k8s", frrK8sPrograms.isBuilt)
 export const helmProgram: Prerequisite = process.env["HELM"] || built("Helm", areProgramsBuilt)
 export const kubeApiServerProgram: Prerequisite = process.env["KUBEBUILDER_ASSETS"] ? [] : ["etcd", kubernetesBuild]
 export const kubectlProgram = process.env["KUBECTL"] || "kubectl"

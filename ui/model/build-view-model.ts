@@ -42,48 +42,48 @@ export interface ViewModelOptions {
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
-  const of = (kind: string) => kinds.get(kind) ?? []
+  const listKind = (kind: string) => kinds.get(kind) ?? []
   // Services and their statuses are left out, because there are many, and the configuration does not depend on them.
-  const configuring = [
+  const configurationKinds = [
     "Node",
     "Namespace",
     ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
-  const configuration = configuring.flatMap(of)
+  const configuration = configurationKinds.flatMap(listKind)
   const facts = buildClusterFacts(createObjectSet(configuration, installNamespace), installNamespace)
-  const silent = silentIn(of("SilentNodeReport"), atMs)
-  const isMissing = (kind: string) => readErrors.has(kind) && of(kind).length === 0
-  const speakers = readinessOf(of("Pod"), "speaker")
-  const stateOf = (node: string): NodeModel["speaker"] => {
+  const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
+  const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
+  const speakers = getReadinessByNode(listKind("Pod"), "speaker")
+  const getSpeakerState = (node: string): NodeModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
-  const mayRun = (node: string) => stateOf(node) === "ready" || stateOf(node) === "not-known"
+  const mayRun = (node: string) => getSpeakerState(node) === "ready" || getSpeakerState(node) === "not-known"
   const nodes = isMissing("Node")
-    ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: stateOf(name) }))
-    : nodeModels(facts, stateOf, options.subnets)
-  const sessions = of("BGPSessionState")
-    .map((object) => sessionModel(object, mayRun))
-    .sort(byName(sessionName))
-  const { announced } = readReportedStatus([...of("ServiceL2Status"), ...of("ServiceBGPStatus")])
-  const down = new Set(sessions.flatMap((session) => (session.up ? [] : [sessionName(session)])))
+    ? [...speakers.keys()].sort().map((name) => ({ name, addresses: [], speaker: getSpeakerState(name) }))
+    : buildNodeModels(facts, getSpeakerState, options.subnets)
+  const sessions = listKind("BGPSessionState")
+    .map((object) => buildSessionModel(object, mayRun))
+    .sort(compareBy(getSessionKey))
+  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
+  const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
   const context: ServiceContext = { answering: options.answering, mayRun, down, hasStatuses, text }
-  const modelsOf = (some: readonly JsonObject[]) =>
-    some
-      .map(fieldsOf)
+  const buildServiceModels = (services: readonly JsonObject[]) =>
+    services
+      .map(readServiceFields)
       .filter((fields) => fields.isLoadBalancer && fields.loadBalancerClass === options.loadBalancerClass)
-      .map((fields) => cachedServiceModel(fields, announced.get(fields.key) ?? noAnnouncements, context))
-      .sort(byName(({ key }) => key))
-  const all = modelsOf(of("Service"))
-  const services = isInScope === undefined ? all : modelsOf(of("Service").filter(isInScope))
-  const parts = { nodes, services, routers: routerModels(facts), sessions }
+      .map((fields) => getServiceModel(fields, announced.get(fields.key) ?? noAnnouncements, context))
+      .sort(compareBy(({ key }) => key))
+  const all = buildServiceModels(listKind("Service"))
+  const services = isInScope === undefined ? all : buildServiceModels(listKind("Service").filter(isInScope))
+  const parts = { nodes, services, routers: buildRouterModels(facts), sessions }
   return {
     cluster,
     atMs,
     ...parts,
-    pools: cachedPools(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
+    pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(facts.configuration, all),
     ),
     health: assessHealth({
@@ -91,9 +91,9 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
       hasReadyController:
         options.isLab === true || isMissing("Pod")
           ? undefined
-          : [...readinessOf(of("Pod"), "controller").values()].includes(true),
-      configurationErrors: of("ConfigurationState").flatMap(
-        (one) => asString(getObjectAt(one, "status")["errorSummary"]) || [],
+          : [...getReadinessByNode(listKind("Pod"), "controller").values()].includes(true),
+      configurationErrors: listKind("ConfigurationState").flatMap(
+        (item) => asString(getObjectAt(item, "status")["errorSummary"]) || [],
       ),
       readErrors: [...readErrors.values()],
     }),
@@ -109,38 +109,41 @@ interface CachedPools {
 const pools = new WeakMap<ObjectSet, CachedPools>()
 
 /** Returns the previous pool models if their inputs are unchanged. */
-function cachedPools(
+function getPoolModels(
   objects: ObjectSet,
   from: CachedPools["from"],
   fill: () => CachedPools["pools"],
 ): CachedPools["pools"] {
   const before = pools.get(objects)
-  if (before?.from.length === from.length && from.every((one, i) => one === before.from[i])) return before.pools
+  if (before?.from.length === from.length && from.every((item, i) => item === before.from[i])) return before.pools
   const now = { from, pools: fill() }
   pools.set(objects, now)
   return now.pools
 }
 
-const byName =
-  <T>(nameOf: (one: T) => string) =>
+const compareBy =
+  <T>(getName: (item: T) => string) =>
   (a: T, b: T): number =>
-    nameOf(a) < nameOf(b) ? -1 : 1
+    getName(a) < getName(b) ? -1 : 1
 
-const sessionName = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
+const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
 /** Returns, for each node with a Pod of the component, whether one is ready. */
-function readinessOf(pods: readonly JsonObject[], component: "speaker" | "controller"): ReadonlyMap<string, boolean> {
+function getReadinessByNode(
+  pods: readonly JsonObject[],
+  component: "speaker" | "controller",
+): ReadonlyMap<string, boolean> {
   const nodes = new Map<string, boolean>()
   for (const pod of pods) {
-    const [own] = selectDaemonPods([pod])
-    if (own?.component === component) nodes.set(own.node, nodes.get(own.node) === true || isReady(pod))
+    const [daemon] = selectDaemonPods([pod])
+    if (daemon?.component === component) nodes.set(daemon.node, nodes.get(daemon.node) === true || isReady(pod))
   }
   return nodes
 }
 
-function nodeModels(
+function buildNodeModels(
   { nodes }: ClusterFacts,
-  stateOf: (node: string) => NodeModel["speaker"],
+  getSpeakerState: (node: string) => NodeModel["speaker"],
   subnets: ViewModelOptions["subnets"],
 ): readonly NodeModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
@@ -150,12 +153,12 @@ function nodeModels(
       return omitUndefined({
         name,
         addresses: internalIPs,
-        speaker: stateOf(name),
+        speaker: getSpeakerState(name),
         problem: ineligibleReason && describeIneligibleReason(ineligibleReason),
-        segment: segmentOf(internalIPs, subnets.get(name) ?? []),
+        segment: findSegment(internalIPs, subnets.get(name) ?? []),
       })
     })
-    .sort(byName(({ name }) => name))
+    .sort(compareBy(({ name }) => name))
 }
 
 /**
@@ -168,7 +171,7 @@ const freshMs = 60_000
  * Returns the nodes that a connected speaker cannot reach. Kubernetes reports a powered-off node as Ready for another
  * 40 s.
  */
-function silentIn(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
+function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
   const freshReports = reports
     .flatMap((report) => parseSilentNodeReport(report) ?? [])
     .filter(({ renewed }) => Math.abs(atMs - Date.parse(renewed)) < freshMs)
@@ -181,19 +184,19 @@ function silentIn(reports: readonly JsonObject[], atMs: number): ReadonlySet<str
 }
 
 /** Returns the subnet of the node's address, unless it is a host route. */
-const segmentOf = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
+const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
     if (subnet === undefined || subnet.length === getAddressBits(subnet.family)) return false
     return addresses.some((ip) => prefixContains(subnet, ip))
   })
 
-const conditionOf = (object: JsonObject, wanted: string): JsonObject | undefined =>
+const findCondition = (object: JsonObject, wanted: string): JsonObject | undefined =>
   asArray(getObjectAt(object, "status")["conditions"])
     .filter(isObject)
     .find(({ type }) => type === wanted)
 
-const isReady = (pod: JsonObject): boolean => conditionOf(pod, "Ready")?.["status"] === "True"
+const isReady = (pod: JsonObject): boolean => findCondition(pod, "Ready")?.["status"] === "True"
 
 /** The fields read from the Service object itself. */
 interface ServiceFields {
@@ -209,7 +212,7 @@ interface ServiceFields {
 }
 
 /** Reads the fields of a Service. They are cached, because few Services change between two view models. */
-const fieldsOf = memoize((object: JsonObject): ServiceFields => {
+const readServiceFields = memoize((object: JsonObject): ServiceFields => {
   const { namespace, name, annotations, creationTimestamp } = getObjectAt(object, "metadata")
   const { type, loadBalancerClass, ports } = getObjectAt(object, "spec")
   return omitUndefined({
@@ -223,7 +226,7 @@ const fieldsOf = memoize((object: JsonObject): ServiceFields => {
     createdMs: Date.parse(asString(creationTimestamp)) || undefined,
     pool: asString(getObjectAt(annotations)[poolAnnotation]) || undefined,
     pendingReason:
-      asString(conditionOf(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
+      asString(findCondition(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
   })
 })
 
@@ -233,7 +236,7 @@ interface ServiceContext {
   readonly mayRun: (node: string) => boolean
   /** False if the speakers' status objects cannot be read. */
   readonly hasStatuses: boolean
-  /** The sessions that are down, by `sessionName`. */
+  /** The sessions that are down, by `getSessionKey`. */
   readonly down: ReadonlySet<string>
   /** A cache key for all fields except `answering`. */
   readonly text: string
@@ -250,20 +253,20 @@ interface CachedService {
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
 
 /** Returns the previous model of a Service if its inputs are unchanged. */
-function cachedServiceModel(
+function getServiceModel(
   fields: ServiceFields,
   reported: ReportedAnnouncements,
   context: ServiceContext,
 ): ServiceModel {
-  if (fields.addresses.some((ip) => context.answering.has(ip))) return serviceModel(fields, reported, context)
+  if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
-  const model = serviceModel(fields, reported, context)
+  const model = buildServiceModel(fields, reported, context)
   serviceCache.set(fields, { reported, contextKey: context.text, model })
   return model
 }
 
-function serviceModel(
+function buildServiceModel(
   fields: ServiceFields,
   { layer2: written, bgp }: ReportedAnnouncements,
   context: ServiceContext,
@@ -274,9 +277,9 @@ function serviceModel(
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reasons
-  const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(sessionName({ node, router }))))
+  const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(getSessionKey({ node, router }))))
   const problem =
-    addresses.length === 0 ? pendingReason : announcementProblem(layer2, bgp.length, connected.length, context)
+    addresses.length === 0 ? pendingReason : findAnnouncementProblem(layer2, bgp.length, connected.length, context)
   return omitUndefined({
     key,
     addresses,
@@ -292,7 +295,7 @@ function serviceModel(
 }
 
 /** Returns the reason why an address is not announced, or undefined if it is announced or its state is unknown. */
-function announcementProblem(
+function findAnnouncementProblem(
   layer2: readonly string[],
   bgp: number,
   connected: number,
@@ -304,25 +307,25 @@ function announcementProblem(
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const routerModels = ({ configuration: { peers } }: ClusterFacts): readonly RouterModel[] =>
+const buildRouterModels = ({ configuration: { peers } }: ClusterFacts): readonly RouterModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,
       address: spec.peerAddress || spec.interface || "",
       asn: String(spec.peerASN || spec.dynamicASN || ""),
     }))
-    .sort(byName(({ name }) => name))
+    .sort(compareBy(({ name }) => name))
 
-function sessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
+function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
   const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
-  const runs = mayRun(node)
-  const up = runs && isSessionUp(bgpStatus)
+  const isRunning = mayRun(node)
+  const up = isRunning && isSessionUp(bgpStatus)
   const sinceMs = Date.parse(establishedSince)
   return omitUndefined({
     node,
     router,
     up,
-    state: runs ? bgpStatus : "speaker not ready",
+    state: isRunning ? bgpStatus : "speaker not ready",
     bfd: bfdStatus,
     sinceMs: up && !Number.isNaN(sinceMs) ? sinceMs : undefined,
     lastError: lastError || undefined,

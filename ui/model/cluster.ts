@@ -28,7 +28,7 @@ export interface FollowedCluster {
   readonly title: string
   readonly objects: ObjectSet
   /** Returns true once every collection has been listed or has failed. */
-  readonly complete: () => boolean
+  readonly isComplete: () => boolean
   readonly model: () => ViewModel
   readonly past: FollowedHistory
   /** Finds the controllers and speakers. */
@@ -36,33 +36,33 @@ export interface FollowedCluster {
   readonly stop: () => Promise<void>
 }
 
-/** Watches a cluster with the user's rights, and calls `changed` after each change. */
+/** Watches a cluster with the user's rights, and calls `onChange` after each change. */
 export function followCluster(
   cluster: Cluster,
   { place, scope, installNamespace, lbClass }: FollowClusterOptions,
-  changed: () => void,
+  onChange: () => void,
 ): FollowedCluster {
   const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
   const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
-  const takeovers = new TakeoverTracker(changed)
+  const takeovers = new TakeoverTracker(onChange)
   const followed = watchObjects(cluster, installNamespace, (object, before) => {
-    if (object?.["kind"] === "ServiceL2Status") takeovers.written(addressesOf(objects, object))
+    if (object?.["kind"] === "ServiceL2Status") takeovers.onStatusWritten(findServiceAddresses(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
-      takeovers.deleted(addressesOf(objects, before), asString(getObjectAt(before, "status")["node"]))
-    changed()
+      takeovers.onStatusDeleted(findServiceAddresses(objects, before), asString(getObjectAt(before, "status")["node"]))
+    onChange()
   })
-  const { objects, complete } = followed
+  const { objects, isComplete } = followed
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
   const past = followHistory(daemons, (entries) => {
     takeovers.record(entries)
-    changed()
+    onChange()
   })
   return {
     title,
     objects,
-    complete,
+    isComplete,
     model() {
       const options = omitUndefined<ViewModelOptions>({
         cluster: title,
@@ -87,7 +87,7 @@ export function followCluster(
 }
 
 /** Returns the addresses of the Service that a status object refers to. */
-function addressesOf(objects: ObjectSet, status: JsonObject): readonly string[] {
+function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
   return getIngressAddresses(objects.get(toObjectKey(id)))

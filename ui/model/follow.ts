@@ -15,18 +15,18 @@ export interface WatchedObjects {
   /** Returns, by kind, why a collection cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
   /** Returns true once every collection has been listed or has failed. */
-  readonly complete: () => boolean
+  readonly isComplete: () => boolean
   readonly stop: () => Promise<void>
 }
 
 /**
- * Watches Services, nodes, the configuration and the status objects. Calls `changed` with the new and the old object
+ * Watches Services, nodes, the configuration and the status objects. Calls `onChange` with the new and the old object
  * after each change.
  */
 export function watchObjects(
   cluster: Cluster,
   installNamespace: string,
-  changed: (object?: JsonObject, before?: JsonObject) => void,
+  onChange: (object?: JsonObject, before?: JsonObject) => void,
 ): WatchedObjects {
   const objects = new Map<string, JsonObject>()
 
@@ -42,13 +42,13 @@ export function watchObjects(
     const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemClock })
     feed.listen({
       changed(key, object) {
-        const id = idOf(kind, key)
+        const id = toObjectSetKey(kind, key)
         const before = objects.get(id)
         setOrDelete(objects, id, object)
-        changed(object, before)
+        onChange(object, before)
       },
-      listed: () => changed(),
-      connection: () => changed(),
+      listed: () => onChange(),
+      connection: () => onChange(),
     })
     return { feed, collection }
   })
@@ -58,12 +58,12 @@ export function watchObjects(
       // Only plans use ServiceCIDRs, and clusters before Kubernetes 1.33 have none.
       const needed = feeds.filter(({ collection }) => collection.kind !== "ServiceCIDR")
       const lost = needed.flatMap(({ feed, collection }) =>
-        readErrorOf(feed).map((error) => [collection.kind, error] as const),
+        listReadErrors(feed).map((error) => [collection.kind, error] as const),
       )
       const shared = lost.length === needed.length ? `the cluster. ${lost[0]?.[1]}` : undefined
       return new Map(lost.map(([kind, error]) => [kind, shared ?? error]))
     },
-    complete: () => feeds.every(({ feed }) => feed.isListed || feed.connection.kind === "lost"),
+    isComplete: () => feeds.every(({ feed }) => feed.isListed || feed.connection.kind === "lost"),
     async stop() {
       await Promise.all(feeds.map(({ feed }) => feed.stop()))
     },
@@ -71,12 +71,12 @@ export function watchObjects(
 }
 
 /** Converts a watch key (`namespace/name` or `name`) to the key of an `ObjectSet`. */
-function idOf(kind: string, key: string): string {
+function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
   return toObjectKey({ kind, namespace, name })
 }
 
-function readErrorOf({ connection, isListed }: Informer<JsonObject>): readonly string[] {
+function listReadErrors({ connection, isListed }: Informer<JsonObject>): readonly string[] {
   if (connection.kind !== "lost") return []
   return [isListed ? `${connection.reason}. The data shown may be out of date` : connection.reason]
 }

@@ -19,7 +19,7 @@ export function estimatePoolExhaustionMs(
   const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
   if (pastMs < minHistoryMs) return undefined
   const times = [...Map.groupBy(ranges, ({ first }) => first.includes(":")).values()].flatMap((family) => {
-    const growth = family.reduce((sum, range) => sum + growthOf(range, entries), 0)
+    const growth = family.reduce((sum, range) => sum + countGrowth(range, entries), 0)
     const free = family.reduce((sum, { size, taken }) => sum + size - taken.length, 0)
     return growth > 0 && free > 0 ? [(free * pastMs) / growth] : []
   })
@@ -27,13 +27,13 @@ export function estimatePoolExhaustionMs(
 }
 
 /** Returns assignments minus releases in the range. */
-function growthOf({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
+function countGrowth({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0
   for (const entry of entries) {
     if (entry.type !== "address-assigned" && entry.type !== "address-released") continue
-    for (const ip of entry.ips.flatMap((one) => parseIp(one) ?? []))
+    for (const ip of entry.ips.flatMap((address) => parseIp(address) ?? []))
       if (blocks.value.some((block) => prefixContains(block, ip))) growth += entry.type === "address-assigned" ? 1 : -1
   }
   return growth

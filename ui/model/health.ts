@@ -18,26 +18,28 @@ const maxProblems = 200
 
 /** Computes the verdict with `summarizeChecks`, as `status` and `diagnose` do. A cause that several objects share is one problem. */
 export function assessHealth(input: HealthInput): Health {
-  const checks = [...clusterChecks(input), ...sessionChecks(input), ...serviceChecks(input)]
+  const checks = [...checkCluster(input), ...checkSessions(input), ...checkServices(input)]
   const { state, failed } = summarizeChecks(checks)
-  const itemsOf = (wanted: CheckOutcome["result"], severity: HealthItem["severity"]) =>
+  const listItems = (wanted: CheckOutcome["result"], severity: HealthItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
-    headline: { works: "No problems found", broken: pluralize(failed.length, "problem"), unknown: "Not fully checked" }[
-      state
-    ],
+    headline: {
+      works: "No problems found",
+      broken: pluralize(failed.length, "problem"),
+      unknown: "Not fully checked",
+    }[state],
     severity: severities[state],
-    counts: countsOf(input),
-    problems: [...itemsOf("failed", "bad").slice(0, maxProblems), ...itemsOf("unknown", "warn")],
+    counts: buildCounts(input),
+    problems: [...listItems("failed", "bad").slice(0, maxProblems), ...listItems("unknown", "warn")],
   }
 }
 
-function countsOf({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
+function buildCounts({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
   const count = <T>(
     view: HealthItem["view"],
     label: string,
     all: readonly T[],
-    isGood: (one: T) => boolean,
+    isGood: (item: T) => boolean,
   ): HealthItem[] => {
     const good = all.filter(isGood).length
     const text = `${good.toLocaleString("en")}/${all.length.toLocaleString("en")} ${label}`
@@ -57,33 +59,33 @@ function countsOf({ services, nodes, sessions }: HealthInput): readonly HealthIt
   ]
 }
 
-function* clusterChecks({
+function* checkCluster({
   nodes,
   hasReadyController,
   configurationErrors,
   readErrors,
 }: HealthInput): Iterable<LinkedCheck> {
   const failed = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
-  const named = (state: NodeModel["speaker"]) =>
+  const formatNodes = (state: NodeModel["speaker"]) =>
     formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
   if (hasReadyController === false) yield failed("No controller is ready")
   for (const error of new Set(configurationErrors))
     yield { ...failed(`The configuration is invalid: ${error}`), view: "pools" }
-  if (named("silent") !== "") yield failed(`Other nodes get no response from ${named("silent")}`)
-  if (named("not-ready") !== "") yield failed(`The speaker on ${named("not-ready")} is not ready`)
-  if (named("ready") !== "") yield { result: "passed", message: "Speakers are ready", view: "map" }
+  if (formatNodes("silent") !== "") yield failed(`Other nodes get no response from ${formatNodes("silent")}`)
+  if (formatNodes("not-ready") !== "") yield failed(`The speaker on ${formatNodes("not-ready")} is not ready`)
+  if (formatNodes("ready") !== "") yield { result: "passed", message: "Speakers are ready", view: "map" }
   if (readErrors.length === 0 && nodes.every(({ speaker }) => speaker === "none")) yield failed("No speaker is running")
   for (const error of new Set(readErrors)) yield { result: "unknown", message: `Cannot read ${error}`, view: "map" }
 }
 
-function* sessionChecks({ routers, sessions, nodes, readErrors }: HealthInput): Iterable<LinkedCheck> {
+function* checkSessions({ routers, sessions, nodes, readErrors }: HealthInput): Iterable<LinkedCheck> {
   // A speaker that is down is reported once, and not again for each of its sessions.
   const running = new Set(
     nodes.flatMap(({ name, speaker }) => (speaker === "ready" || speaker === "not-known" ? name : [])),
   )
   for (const [router, down] of Map.groupBy(
     sessions.filter(({ up, node }) => !up && running.has(node)),
-    (one) => one.router,
+    (item) => item.router,
   )) {
     const states = [...new Set(down.map(({ state }) => state))].join(", ")
     const message = `BGP session to ${router} is down on ${formatList(down.map(({ node }) => node))} (state ${states})`
@@ -94,7 +96,7 @@ function* sessionChecks({ routers, sessions, nodes, readErrors }: HealthInput): 
       yield { result: "unknown", message: `No speaker reports a BGP session to ${name}`, view: "sessions" }
 }
 
-function* serviceChecks({ services }: HealthInput): Iterable<LinkedCheck> {
+function* checkServices({ services }: HealthInput): Iterable<LinkedCheck> {
   const broken = services.filter(({ problem }) => problem !== undefined)
   for (const [problem, all] of Map.groupBy(broken, (service) => service.problem)) {
     const keys = all.map(({ key }) => key)

@@ -80,7 +80,7 @@ export function followHistory(
     following.add(name)
     while (!stopped.signal.aborted) {
       const after = next.get(name)
-      const answer = await tryFetchHistory(
+      const response = await tryFetchHistory(
         daemon,
         omitUndefined({
           subjects: [],
@@ -90,17 +90,17 @@ export function followHistory(
         }),
       )
       if (stopped.signal.aborted) break
-      if (typeof answer === "string") {
-        errors.set(name, answer)
+      if (typeof response === "string") {
+        errors.set(name, response)
         scheduleDiscovery(discoveryRetryMs)
         break
       }
       errors.delete(name)
-      next.set(name, answer.history.next)
-      subnets.set(name, answer.history.subnets ?? [])
-      if (answer.history.entries.length === 0) continue
+      next.set(name, response.history.next)
+      subnets.set(name, response.history.subnets ?? [])
+      if (response.history.entries.length === 0) continue
       if (pending.length === 0) setTimeout(flush, gatherMs)
-      pending.push(answer)
+      pending.push(response)
     }
     following.delete(name)
   }
@@ -125,7 +125,7 @@ export function followHistory(
       }
     },
     model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
-    sessions: () => sessionsIn(entries),
+    sessions: () => buildSessionHistories(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
       omitUndefined(
@@ -143,7 +143,7 @@ function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): rea
   return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
 }
 
-function sessionsIn(entries: readonly SourcedHistoryEntry[]): readonly SessionHistory[] {
+function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly SessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

@@ -15,7 +15,7 @@ export function buildPoolModels(
 ): readonly PoolModel[] {
   const errors: ValidationError[] = []
   const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
-  const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => emptyUsage(entry, draft)))
+  const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
     const address = parseIp(ip)
     if (address !== undefined) recordAssignment(ranges, address)
@@ -30,12 +30,12 @@ export function buildPoolModels(
     name,
     autoAssign: drafts.find((draft) => draft.name === name)?.autoAssign ?? true,
     ranges: ranges.filter(({ pool }) => pool === name).map(({ model }) => model),
-    usage: usageOf(ranges.filter(({ pool }) => pool === name)),
+    usage: sumUsage(ranges.filter(({ pool }) => pool === name)),
     notes: [...(invalid.get(name) ?? []), ...(warnings.get(name) ?? [])].map(({ text }) => text),
   }))
 }
 
-const usageOf = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
+const sumUsage = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
     size: all.reduce((sum, { model }) => sum + model.size, 0),
@@ -50,7 +50,10 @@ interface RangeUsage {
   readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
-function emptyUsage({ text, blocks }: ParsedPool["entries"][number], { name, avoidBuggyIPs }: ParsedPool): RangeUsage {
+function createRangeUsage(
+  { text, blocks }: ParsedPool["entries"][number],
+  { name, avoidBuggyIPs }: ParsedPool,
+): RangeUsage {
   const bounds = blocks.map(getPrefixBounds)
   const [first, last] = [bounds[0]?.first ?? 0n, bounds.at(-1)?.last ?? -1n]
   const capacity = countPoolCapacity({ blocks, avoidBuggyIPs })
@@ -74,6 +77,6 @@ function emptyUsage({ text, blocks }: ParsedPool["entries"][number], { name, avo
 function recordAssignment(ranges: readonly RangeUsage[], ip: Ip): void {
   const number = ipToNumber(ip)
   const family = ip.includes(":") ? "ipv6" : "ipv4"
-  const range = ranges.find((one) => one.family === family && one.first <= number && number <= one.last)
+  const range = ranges.find((usage) => usage.family === family && usage.first <= number && number <= usage.last)
   range?.model.taken.push({ ip, offset: Number(number - range.first) })
 }

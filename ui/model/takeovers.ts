@@ -13,10 +13,10 @@ export interface Layer2Announcer {
 /** Tracks fail-overs from the speakers' histories. The status objects follow about 5 s later, when gossip has converged. */
 export class TakeoverTracker {
   readonly #answering = new Map<string, Layer2Announcer>()
-  readonly #changed: () => void
+  readonly #onChange: () => void
 
-  constructor(changed: () => void) {
-    this.#changed = changed
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
   }
 
   get answering(): ReadonlyMap<string, Layer2Announcer> {
@@ -32,25 +32,25 @@ export class TakeoverTracker {
   }
 
   /** Forgets the takeovers of addresses whose status object was updated. */
-  written(ips: readonly string[]): void {
+  onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }
 
   /** Keeps the last node for a second, because a status object is deleted before its successor is created. */
-  deleted(ips: readonly string[], node: string): void {
-    const until = { node }
+  onStatusDeleted(ips: readonly string[], node: string): void {
+    const previous = { node }
     this.#set(
       ips.filter((ip) => !this.#answering.has(ip)),
-      until,
+      previous,
     )
     setTimeout(() => {
-      for (const ip of ips) if (this.#answering.get(ip) === until) this.#answering.delete(ip)
-      this.#changed()
+      for (const ip of ips) if (this.#answering.get(ip) === previous) this.#answering.delete(ip)
+      this.#onChange()
     }, betweenStatusesMs).unref()
   }
 
   #set(ips: readonly string[], answering: Layer2Announcer): void {
     for (const ip of ips) this.#answering.set(ip, answering)
-    this.#changed()
+    this.#onChange()
   }
 }

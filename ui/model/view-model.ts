@@ -43,7 +43,7 @@ export type Severity = "good" | "warn" | "bad" | "plain"
 export interface ViewModelUpdate {
   readonly version: string
   /** True if the update is a complete view model. */
-  readonly whole: boolean
+  readonly isFull: boolean
   readonly model: Partial<Omit<ViewModel, "services">>
   /** Added and changed Services. */
   readonly services: readonly ServiceModel[]
@@ -171,5 +171,5 @@ export interface SessionHistory {
 export interface InjectableFault {
   readonly target: "speaker" | "link" | "gossip"
   readonly node: string
-  readonly broken: boolean
+  readonly isBroken: boolean
 }

@@ -61,7 +61,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
     function draw(): void {
       clearTimeout(timer)
       timer = undefined
-      if (isStale && followed.complete()) {
+      if (isStale && followed.isComplete()) {
         const events = toTimelineEvents(followed.past.newest(maxEntries).filter(({ atMs }) => atMs > oldestMs))
         content = { ...content, model: followed.model(), events }
         isStale = false

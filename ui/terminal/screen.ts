@@ -45,26 +45,26 @@ const dim = (text: string) => styleText("dim", text)
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
 export function renderScreen(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
-  const head = [...header(model, size.columns), ""]
-  const foot = [...banner.map((line) => truncateLine(line, size.columns)), footer(content, state, size.columns)]
+  const head = [...renderHeader(model, size.columns), ""]
+  const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
   const rows = Math.max(0, size.rows - head.length - foot.length - (banner.length > 0 ? 1 : 0))
-  const { lines, from } = body(content, state, { ...size, rows })
+  const { lines, from } = renderBody(content, state, { ...size, rows })
   const padded = Array.from({ length: size.rows - head.length - foot.length }, (_, i) => (i < rows && lines[i]) || "")
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function body(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
+function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
-    return { lines: help(content).map((line) => truncateLine(line, size.columns)), from: state.from }
+    return { lines: renderHelp(content).map((line) => truncateLine(line, size.columns)), from: state.from }
   if (model === undefined) return { lines: [dim("Reading the cluster …")], from: 0 }
-  const problems = problemLines(model, state, size.columns)
-  if (!state.isProblemsOnly) return overview(content, model, problems, state, size)
+  const problems = renderProblems(model, state, size.columns)
+  if (!state.isProblemsOnly) return renderOverview(content, model, problems, state, size)
   const { visible, from, position } = scroll(problems, state.from, size.rows - 1)
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function header(model: ViewModel | undefined, width: number): readonly string[] {
+function renderHeader(model: ViewModel | undefined, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
@@ -78,7 +78,7 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
   )
   return [
     styleText("bold", `${title}  ${paint(severity, headline)}`),
-    fitting.map((one) => paint(one.severity, one.text)).join("   "),
+    fitting.map((item) => paint(item.severity, item.text)).join("   "),
   ]
 }
 
@@ -86,7 +86,7 @@ function header(model: ViewModel | undefined, width: number): readonly string[] 
  * Renders the problems, followed by notes on drained and excluded nodes. Problems are wrapped and not truncated, since
  * the end of a message often names the cause.
  */
-function problemLines({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
+function renderProblems({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
   const idle = Map.groupBy(
     nodes.filter(({ problem }) => problem !== undefined),
     ({ problem }) => problem,
@@ -104,7 +104,7 @@ function problemLines({ health, nodes }: ViewModel, state: ViewState, width: num
 }
 
 /** Renders the overview. Problems get up to half of the rows, events at least a tenth, and Services the rest. */
-function overview(
+function renderOverview(
   content: ScreenContent,
   model: ViewModel,
   problems: readonly string[],
@@ -122,16 +122,19 @@ function overview(
   }).split("\n")
   const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
   const events = content.events.filter(({ text, details = [] }) =>
-    [text, ...details].some((one) => matchesFilter(state, one)),
+    [text, ...details].some((item) => matchesFilter(state, item)),
   )
   const reserved = events.length === 0 ? 0 : 1 + Math.min(events.length, Math.ceil(rows / 10))
-  const table = serviceTable(content, model, state, { columns, rows: rows - above.length - below.length - reserved })
+  const table = renderServiceTable(content, model, state, {
+    columns,
+    rows: rows - above.length - below.length - reserved,
+  })
   const lines = [...above, ...table.lines, ...below, ""]
   const newest = events.slice(Math.max(0, events.length - (rows - lines.length)))
-  return { lines: [...lines, ...newest.map((event) => eventLine(event, columns))], from: table.from }
+  return { lines: [...lines, ...newest.map((event) => renderEvent(event, columns))], from: table.from }
 }
 
-function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: number): string {
+function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: number): string {
   const time = `${new Date(atMs).toTimeString().slice(0, 8)}  `
   return (
     dim(time) +
@@ -143,7 +146,7 @@ function eventLine({ atMs, severity, text, reason }: TimelineEvent, width: numbe
 }
 
 /** Renders one row for each address. Services with a problem come first. */
-function serviceTable(
+function renderServiceTable(
   { client }: ScreenContent,
   { services, atMs }: ViewModel,
   state: ViewState,
@@ -205,7 +208,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
   return { visible: all.slice(from, from + count), from, position }
 }
 
-function footer({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
+function renderFooter({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
@@ -218,7 +221,7 @@ function footer({ keys = [] }: ScreenContent, state: ViewState, width: number): 
   return dim(truncateLine(line(), width))
 }
 
-const help = ({ hints = [] }: ScreenContent): readonly string[] => [
+const renderHelp = ({ hints = [] }: ScreenContent): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",

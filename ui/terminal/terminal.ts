@@ -32,21 +32,21 @@ export interface Terminal {
 /** Switches to the alternate screen and raw input, and hides the cursor. */
 export function openTerminal(on: { readonly key: (key: string) => void; readonly resized: () => void }): Terminal {
   const { stdin, stdout } = process
-  const pressed = (data: Buffer) => {
+  const onInput = (data: Buffer) => {
     for (const key of parseKeys(data.toString("utf8"))) on.key(key)
   }
   let isOpen = true
   const close = () => {
     if (!isOpen) return
     isOpen = false
-    stdin.off("data", pressed)
+    stdin.off("data", onInput)
     stdin.setRawMode(false).pause()
     stdout.off("resize", on.resized)
     process.off("exit", close)
     stdout.write("\x1b[?7h\x1b[?25h\x1b[?1049l")
   }
   stdin.setRawMode(true).resume()
-  stdin.on("data", pressed)
+  stdin.on("data", onInput)
   stdout.on("resize", on.resized)
   // Restore the terminal even if the process crashes.
   process.on("exit", close)

@@ -28,7 +28,7 @@ const maxFilterLength = 60
 
 /** Returns the state after a key press, or undefined if the key is not bound. */
 export function applyKey(state: ViewState, key: string): ViewState | undefined {
-  if (state.isTyping) return typed(state, key)
+  if (state.isTyping) return editFilter(state, key)
   const scroll = (by: number): ViewState => ({ ...state, from: Math.max(0, state.from + by) })
   switch (key) {
     case "/":
@@ -52,7 +52,7 @@ export function applyKey(state: ViewState, key: string): ViewState | undefined {
   }
 }
 
-function typed(state: ViewState, key: string): ViewState {
+function editFilter(state: ViewState, key: string): ViewState {
   if (key === "escape") return { ...state, filter: "", isTyping: false, from: 0 }
   if (key === "enter") return { ...state, isTyping: false }
   if (key === "backspace") return { ...state, filter: state.filter.slice(0, -1), from: 0 }

@@ -38,37 +38,37 @@ export async function startDashboardContent(
   cluster: Cluster,
   options: DashboardContentOptions,
 ): Promise<FollowedContent> {
-  const { troupeNamespace: installNamespace, lbClass, experiments, ...named } = options
+  const { troupeNamespace: installNamespace, lbClass, experiments, ...clusterOptions } = options
   let explain: ReturnType<typeof createExplainer> | undefined
   const followed = followCluster(
     cluster,
-    omitUndefined({ place: await selectCluster(named), scope: options, installNamespace, lbClass }),
+    omitUndefined({ place: await selectCluster(clusterOptions), scope: options, installNamespace, lbClass }),
     () => {
       explain = undefined
-      if (followed.complete()) updates.touch()
+      if (followed.isComplete()) updates.touch()
     },
   )
   const { objects, past } = followed
-  const rules = () => ({
+  const getRules = () => ({
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
-  const draw = (): ViewModel =>
+  const buildModel = (): ViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
-  const updates = startViewModelUpdates(draw)
+  const updates = startViewModelUpdates(buildModel)
   return {
     model: updates.after,
     past: past.getTimeline,
-    modelAt: (atMs) => past.model(atMs, draw()),
+    modelAt: (atMs) => past.model(atMs, buildModel()),
     sessionHistories: past.sessions,
-    fullInMs: () => past.fullInMs(draw()),
+    fullInMs: () => past.fullInMs(buildModel()),
     explanation(service) {
-      explain ??= createExplainer(objects, rules())
+      explain ??= createExplainer(objects, getRules())
       return explain(service)
     },
     async diagnosis(service, client) {
       const request = {
-        ...named,
+        ...clusterOptions,
         namespace: undefined,
         troupeNamespace: installNamespace,
         lbClass,
@@ -87,7 +87,7 @@ export async function startDashboardContent(
     },
     plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
-      return errors.length > 0 ? { errors } : planChanges(objects, manifests, rules())
+      return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
     },
     async experiment(wanted) {
       if (experiments === undefined) throw new UserError("Faults can be injected only in a lab.")

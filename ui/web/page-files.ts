@@ -45,7 +45,7 @@ export function buildPageFiles(): PageFiles {
   for (const name of fs.readdirSync(directory).sort()) {
     const type = types[name.slice(name.lastIndexOf(".") + 1)]
     if (type === undefined) continue
-    files[`/${name}`] = { type, text: type === script ? withoutTypes(read(name)) : read(name) }
+    files[`/${name}`] = { type, text: type === script ? stripTypes(read(name)) : read(name) }
   }
   for (const name of libraries) {
     const file = fileURLToPath(import.meta.resolve(name))
@@ -58,7 +58,7 @@ export function buildPageFiles(): PageFiles {
 }
 
 /** Strips types without Node's ExperimentalWarning. */
-function withoutTypes(source: string): string {
+function stripTypes(source: string): string {
   const emitWarning = process.emitWarning.bind(process)
   process.emitWarning = () => undefined
   try {

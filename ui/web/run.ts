@@ -11,12 +11,12 @@ export interface DashboardRunOptions extends DashboardContentOptions {
 }
 
 /**
- * Serves the page until `stopped` aborts, and calls `opened` with its URL.
+ * Serves the page until `stopped` aborts, and calls `onListening` with its URL.
  * @throws {UserError} if Services cannot be listed or the port is in use.
  */
 export function runDashboard(
   { port, ...options }: DashboardRunOptions,
-  opened: (address: string) => void,
+  onListening: (address: string) => void,
   stopped: AbortSignal,
 ): Promise<void> {
   return withCluster(options, async (cluster) => {
@@ -31,7 +31,7 @@ export function runDashboard(
     const content = await startDashboardContent(cluster, options)
     try {
       const dashboard = await serveDashboard(content, port)
-      opened(dashboard.address)
+      onListening(dashboard.address)
       if (!stopped.aborted) await once(stopped, "abort")
       await dashboard.close()
     } finally {

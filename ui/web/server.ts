@@ -74,7 +74,7 @@ export async function serveDashboard(content: DashboardContent, port: number): P
     "referrer-policy": "no-referrer",
     "x-content-type-options": "nosniff",
   }
-  let listening = port
+  let boundPort = port
   const server = await serveHttp(
     {
       host: "127.0.0.1",
@@ -82,23 +82,23 @@ export async function serveDashboard(content: DashboardContent, port: number): P
       bodies: {
         limitBytes: maxPlanBytes,
         budgetBytes: 2 * maxPlanBytes,
-        refuse: (head) => authorizeRequest(head, listening, token),
+        refuse: (head) => authorizeRequest(head, boundPort, token),
       },
     },
     [
       async (request) => {
         const file = files[request.path]
-        const answer: HandlerResponse | undefined =
+        const response: HandlerResponse | undefined =
           file === undefined
             ? await handleApiRequest(content, request)
             : { status: 200, type: file.type, body: file.text }
-        return answer && { ...answer, headers }
+        return response && { ...response, headers }
       },
     ],
   )
   if (!server.ok) throw new UserError(server.error)
-  listening = server.value.port
-  return { address: `http://127.0.0.1:${listening}/#token=${token}`, close: server.value.close }
+  boundPort = server.value.port
+  return { address: `http://127.0.0.1:${boundPort}/#token=${token}`, close: server.value.close }
 }
 
 async function handleApiRequest(
@@ -127,7 +127,7 @@ async function handleApiRequest(
       case "GET /api/full-in-ms":
         return jsonResponse(content.fullInMs())
       case "POST /api/experiment":
-        return jsonResponse(await content.experiment(experimentIn(body)))
+        return jsonResponse(await content.experiment(parseExperiment(body)))
       case "POST /api/plan":
         return jsonResponse(content.plan(body))
       default:
@@ -139,13 +139,13 @@ async function handleApiRequest(
   }
 }
 
-function experimentIn(body: string): InjectableFault {
-  const { target, node, broken } = getObjectAt(parseJson(body))
+function parseExperiment(body: string): InjectableFault {
+  const { target, node, isBroken } = getObjectAt(parseJson(body))
   if (
     (target !== "speaker" && target !== "link" && target !== "gossip") ||
     typeof node !== "string" ||
-    typeof broken !== "boolean"
+    typeof isBroken !== "boolean"
   )
     throw new UserError("Expected a node name and a fault target (speaker, link or gossip).")
-  return { target, node, broken }
+  return { target, node, isBroken }
 }

@@ -27,49 +27,49 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
   let timer: NodeJS.Timeout | undefined
   let isTouched = false
 
-  function renew(): void {
+  function rebuild(): void {
     const startMs = performance.now()
     const snapshot = toSnapshot(build())
-    const changes = changesSince(newest, snapshot)
+    const changes = diffSnapshots(newest, snapshot)
     // Spend at most a third of the time on rebuilds.
-    timer = setTimeout(rest, Math.max(debounceMs, 2 * (performance.now() - startMs)))
+    timer = setTimeout(endCooldown, Math.max(debounceMs, 2 * (performance.now() - startMs)))
     if (changes === undefined) return
     version++
     newest = snapshot
-    update = JSON.stringify({ version: String(version), whole: version === 1, ...changes } satisfies ViewModelUpdate)
+    update = JSON.stringify({ version: String(version), isFull: version === 1, ...changes } satisfies ViewModelUpdate)
     for (const wake of waiting) wake()
   }
 
-  function rest(): void {
+  function endCooldown(): void {
     timer = undefined
-    if (isTouched) later()
+    if (isTouched) scheduleRebuild()
   }
 
-  function later(): void {
+  function scheduleRebuild(): void {
     isTouched = false
-    timer = setTimeout(renew, debounceMs)
+    timer = setTimeout(rebuild, debounceMs)
   }
 
   /** Returns a complete update, for clients that are more than one version behind. */
-  const whole = (snapshot: Snapshot): string =>
-    JSON.stringify({ version: String(version), whole: true, ...everythingIn(snapshot) } satisfies ViewModelUpdate)
+  const stringifyFullUpdate = (snapshot: Snapshot): string =>
+    JSON.stringify({ version: String(version), isFull: true, ...listEverything(snapshot) } satisfies ViewModelUpdate)
 
   return {
     touch() {
       isTouched = true
-      if (timer === undefined) later()
+      if (timer === undefined) scheduleRebuild()
     },
     async after(known) {
       if (newest !== undefined && known !== String(version))
-        return known === String(version - 1) ? update : whole(newest)
+        return known === String(version - 1) ? update : stringifyFullUpdate(newest)
       const isWoken = await new Promise<boolean>((resolve) => {
-        const done = (changed: boolean) => {
-          clearTimeout(late)
+        const finish = (hasChanged: boolean) => {
+          clearTimeout(timeout)
           waiting.delete(wake)
-          resolve(changed)
+          resolve(hasChanged)
         }
-        const wake = () => done(true)
-        const late = setTimeout(() => done(false), pollTimeoutMs)
+        const wake = () => finish(true)
+        const timeout = setTimeout(() => finish(false), pollTimeoutMs)
         waiting.add(wake)
       })
       return isWoken ? update : undefined
@@ -89,21 +89,25 @@ interface Snapshot {
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
-  return { atMs, services: new Map(services.map((one) => [one.key, one])), parts: new Map(Object.entries(rest)) }
+function toSnapshot({ atMs, services, ...endCooldown }: ViewModel): Snapshot {
+  return {
+    atMs,
+    services: new Map(services.map((service) => [service.key, service])),
+    parts: new Map(Object.entries(endCooldown)),
+  }
 }
 
 type Changes = Pick<ViewModelUpdate, "model" | "services" | "removed">
 
-const everythingIn = ({ atMs, services, parts }: Snapshot): Changes => ({
+const listEverything = ({ atMs, services, parts }: Snapshot): Changes => ({
   model: { atMs, ...Object.fromEntries(parts) },
   services: [...services.values()],
   removed: [],
 })
 
 /** Compares two view models. Returns undefined if only the time has changed. */
-function changesSince(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
-  if (before === undefined) return everythingIn(now)
+function diffSnapshots(before: Snapshot | undefined, now: Snapshot): Changes | undefined {
+  if (before === undefined) return listEverything(now)
   // This is fast, because `build-view-model.ts` reuses the objects of unchanged Services.
   const services = [...now.services.values()].filter(
     (service) => !isDeepStrictEqual(service, before.services.get(service.key)),

@@ -32,8 +32,8 @@ test("killing any actor or thread leaves every address where it was and traffic 
         await pollUntil(`${path} of ${process} to be there`, 15_000, () => kill(lab, process, path))
         killed++
         const what = `after ${path} of ${process} was killed`
-        t.is(await actions.waitForAddress(lab, "web"), web, what)
-        t.is(await actions.waitForAddress(lab, "shop"), shop, what)
+        t.is(await actions.readServiceAddress(lab, "web"), web, what)
+        t.is(await actions.readServiceAddress(lab, "shop"), shop, what)
         // A standby may answer while the leader's thread is down. The address returns afterwards.
         t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader, what)
         for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names, 20_000)

@@ -98,7 +98,7 @@ export class Model {
 
   /** Returns true if traffic that a client sends to `mac` is served. Forwarding needs the kernel, not the speaker. */
   serves(ip: Ip, mac: string | undefined): boolean {
-    return this.byMac.get(this.switch.destinationOf(ip, mac) ?? "")?.reachesClients === true
+    return this.byMac.get(this.switch.resolveDestination(ip, mac) ?? "")?.reachesClients === true
   }
 
   /** Returns true if a packet for the gossip port gets from one node to the other. */

@@ -129,10 +129,10 @@ const clients = ["cached", "uncached"] as const
 
 function sample(model: Model, ip: Ip, client: (typeof clients)[number], best: number): Sample {
   const answering = model.nodes.reduce((mask, node) => mask | (Number(node.answersClients(ip)) << node.index), 0)
-  const mac = client === "cached" ? model.cache.get(ip) : model.switch.replyFor(ip)
+  const mac = client === "cached" ? model.cache.get(ip) : model.switch.findReplyMac(ip)
   if (client === "uncached" && mac === undefined)
     return { isServed: answering !== 0, targets: answering, answering, best }
-  const target = model.byMac.get(model.switch.destinationOf(ip, mac) ?? "")
+  const target = model.byMac.get(model.switch.resolveDestination(ip, mac) ?? "")
   const targets = target === undefined ? 0 : 1 << target.index
   return { isServed: target?.reachesClients === true, targets, answering, best }
 }
@@ -222,7 +222,7 @@ export function comparePair(scenario: Scenario): Comparison {
   }
   for (const [ip, ranking] of scenario.rankings) {
     const owner = model.node(ranking.find((index) => index < scenario.nodes) ?? 0)
-    const macs = [model.cache.get(ip), model.switch.destinationOf(ip, model.switch.replyFor(ip)) ?? owner.mac]
+    const macs = [model.cache.get(ip), model.switch.resolveDestination(ip, model.switch.findReplyMac(ip)) ?? owner.mac]
     if (model.answering(ip).join() !== String(owner.index))
       violations.push(`${ip}: nodes [${model.answering(ip).join()}] answer, the owner is ${owner.index}`)
     if (macs.some((mac) => mac !== owner.mac)) violations.push(`${ip}: a cache does not point to the owner`)

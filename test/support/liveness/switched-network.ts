@@ -89,7 +89,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
   let replies: (string | undefined)[] = []
   const onClaim = (frame: Uint8Array) => {
     const packet = parse(frame)
-    const host = packet && hostsByMac.get(device.destinationOf(packet.ip, packet.mac) ?? "")
+    const host = packet && hostsByMac.get(device.resolveDestination(packet.ip, packet.mac) ?? "")
     if (packet?.type === "reply") replies.push(host)
     else if (packet !== undefined) cache.set(packet.ip, host)
   }

@@ -307,7 +307,7 @@ function virtualTime(seed?: number) {
       },
     },
     random: { u32: () => 2 ** 31, bytes: (length) => new Uint8Array(length) },
-    ...(seed === undefined ? {} : { interleave: true, immediate: shuffled(seed) }),
+    ...(seed === undefined ? {} : { shouldInterleave: true, immediate: shuffled(seed) }),
   })
   return {
     environment,

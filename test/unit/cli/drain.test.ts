@@ -25,7 +25,7 @@ function speaker(status: DrainStatus | undefined) {
   const drained: boolean[] = []
   const handler = createDrainHandler({ status: async () => status, drain: (on) => void drained.push(on) })
   const request = (method: string, query = "", path = "/debug/drain") =>
-    handler({ method, path, query: new URLSearchParams(query), local: true, header: () => "", body: "" })
+    handler({ method, path, query: new URLSearchParams(query), isLocal: true, header: () => "", body: "" })
   return { request, drained }
 }
 

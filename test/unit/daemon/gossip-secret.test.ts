@@ -26,7 +26,7 @@ test("a mounted key is read from its file byte for byte", async (t) => {
   const cluster = await connectTo(at.api)
   const secret = loadGossipSecret(cluster, { flags: flagsOf(at.directory), namespace, log: memoryLog() })
   t.deepEqual([...((await secret?.key) ?? [])], [0x61, 0xff, 0x0a])
-  t.is(secret?.missing(), undefined)
+  t.is(secret?.getWaitReason(), undefined)
   t.deepEqual(cluster.counters(), [])
   t.is(loadGossipSecret(cluster, { flags: flagsOf(""), namespace, log: memoryLog() }), undefined)
 })

@@ -142,7 +142,7 @@ test.serial("CPU and heap profiles describe this process", async (t) => {
       method: "GET",
       path,
       query: new URLSearchParams(query),
-      local: true,
+      isLocal: true,
       header: () => "",
       body: "",
     })

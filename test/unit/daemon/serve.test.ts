@@ -51,7 +51,7 @@ test("an exception in a handler gives a 500 without details", async (t) => {
 
 test("local and remote clients are distinguished", async (t) => {
   const served = await serveHttp({ host: "0.0.0.0", port: 0 }, [
-    ({ local }) => textResponse(local ? "local" : "from elsewhere"),
+    ({ isLocal: local }) => textResponse(local ? "local" : "from elsewhere"),
   ])
   if (!served.ok) return t.fail(served.error)
   const { port, close } = served.value

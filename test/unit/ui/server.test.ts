@@ -16,7 +16,7 @@ function get(port: string, path: string, headers: http.OutgoingHttpHeaders): Pro
 test("on port 80, a Host header without the port is accepted", (t) => {
   const status = (port: number, host: string, origin = "") => {
     const header = (name: string) => ({ host, origin, authorization: "Bearer x" })[name] ?? ""
-    const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), local: true, header }
+    const head = { method: "GET", path: "/api/model", query: new URLSearchParams(), isLocal: true, header }
     return authorizeRequest(head, port, "x")?.status
   }
   t.is(status(80, "127.0.0.1"), undefined)

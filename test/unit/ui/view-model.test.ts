@@ -67,7 +67,7 @@ test("a take-over is shown before its status object is written", (t) => {
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
   moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])
-  moves.written(["192.0.2.200"])
+  moves.onStatusWritten(["192.0.2.200"])
   t.is(moves.answering.size, 0)
 })
 

@@ -13,11 +13,11 @@ const token = readToken()
 /** A failed request, with a message for the user. */
 export class RequestError extends Error {
   /** True if a retry cannot succeed because the token is invalid. */
-  readonly final: boolean
+  readonly isFinal: boolean
 
-  constructor(message: string, final = false) {
+  constructor(message: string, isFinal = false) {
     super(message)
-    this.final = final
+    this.isFinal = isFinal
   }
 }
 

@@ -35,7 +35,7 @@ export function App() {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
   }, [model?.cluster, view])
 
-  const shown = () => {
+  const renderView = () => {
     if (model === undefined) return html`<p class="empty">${lost ?? "Reading the cluster …"}</p>`
     switch (view) {
       case "map":
@@ -67,20 +67,20 @@ export function App() {
       ${views.map(
         ({ id, name }, i) =>
           html`<a href=${toHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
-            ${name}<small>${model && countOf(id, model)}</small>
+            ${name}<small>${model && formatViewCount(id, model)}</small>
           </a>`,
       )}
     </nav>
     <main tabindex="0">
       <h2 class="hidden">${views.find(({ id }) => id === view)?.name}</h2>
-      ${model && html`<${ProblemList} problems=${model.health.problems.filter((one) => view === "map" || one.severity === "warn")} />`}
-      ${shown()}
+      ${model && html`<${ProblemList} problems=${model.health.problems.filter((problem) => view === "map" || problem.severity === "warn")} />`}
+      ${renderView()}
     </main>
     ${service !== undefined && html`<${ServiceDetailsPanel} key=${service} ...${{ service, serviceModel, view, explanation }} />`}
   `
 }
 
-function countOf(view: string, { services, pools, sessions }: ViewModel): string {
+function formatViewCount(view: string, { services, pools, sessions }: ViewModel): string {
   if (view === "services") return services.length.toLocaleString("en")
   if (view === "pools") return String(pools.length)
   if (view === "sessions") return sessions.length.toLocaleString("en")
@@ -90,7 +90,7 @@ function countOf(view: string, { services, pools, sessions }: ViewModel): string
 /** Binds the shortcuts: digits select a view, / the search, and Escape closes the details. */
 function useKeys(view: string): void {
   useEffect(() => {
-    const pressed = (event: KeyboardEvent) => {
+    const onKeyDown = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === "Escape") {
         location.hash = toHref({ view })
@@ -104,7 +104,7 @@ function useKeys(view: string): void {
       if (view === "services") document.querySelector<HTMLInputElement>("input[type=search]")?.focus()
       else location.hash = toHref({ view: "services" })
     }
-    addEventListener("keydown", pressed)
-    return () => removeEventListener("keydown", pressed)
+    addEventListener("keydown", onKeyDown)
+    return () => removeEventListener("keydown", onKeyDown)
   }, [view])
 }

@@ -22,7 +22,7 @@ export function mergeChanges(
   for (const change of added.toReversed()) {
     const { group, atMs, severity, text } = change
     const index =
-      group === undefined ? -1 : merged.findIndex((one) => one.group === group && atMs - one.atMs < mergeWithinMs)
+      group === undefined ? -1 : merged.findIndex((other) => other.group === group && atMs - other.atMs < mergeWithinMs)
     const earlier = merged[index]
     if (earlier === undefined || group === undefined) merged.unshift(change)
     else {
@@ -40,21 +40,20 @@ export function diffViewModels(before: ViewModel, after: ViewModel): readonly Ti
   const changes: TimelineChange[] = []
   // Unchanged Services keep their identity.
   const [known, now] = [new Set(before.services), new Set(after.services)]
-  const services = new Map(before.services.flatMap((one) => (now.has(one) ? [] : [[one.key, one] as const])))
+  const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))
   for (const service of after.services) {
     if (known.has(service)) continue
     const old = services.get(service.key)
     services.delete(service.key)
-    for (const change of serviceChanges(old, service)) changes.push({ atMs, service: service.key, ...change })
+    for (const change of diffService(old, service)) changes.push({ atMs, service: service.key, ...change })
   }
   for (const { key } of services.values())
     changes.push({ atMs, severity: "plain", group: "Services were removed", text: `Service ${key} was removed` })
-  for (const change of [...nodeChanges(before, after), ...sessionChanges(before, after)])
-    changes.push({ atMs, ...change })
+  for (const change of [...diffNodes(before, after), ...diffSessions(before, after)]) changes.push({ atMs, ...change })
   return changes.reverse()
 }
 
-function* serviceChanges(
+function* diffService(
   old: ServiceModel | undefined,
   { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
 ): Iterable<ChangeText> {
@@ -85,7 +84,7 @@ function* serviceChanges(
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
+function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
@@ -96,7 +95,7 @@ function* nodeChanges(before: ViewModel, after: ViewModel): Iterable<ChangeText>
   }
 }
 
-function* sessionChanges(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
+function* diffSessions(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
   for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue

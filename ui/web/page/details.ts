@@ -81,7 +81,7 @@ function ExplanationPanel({ explanation }: { readonly explanation: Explained }) 
       ${
         addresses.length === 0 &&
         html`<ul>
-          ${allocation.pools.map((one) => html`<li><b>${one.pool}</b>: ${one.result}</li>`)}
+          ${allocation.pools.map((candidate) => html`<li><b>${candidate.pool}</b>: ${candidate.result}</li>`)}
         </ul>`
       }
     </details>
@@ -146,7 +146,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   `
 }
 
-const adviceList = (title: string, items: readonly Advice[]) => html`
+const renderAdvice = (title: string, items: readonly Advice[]) => html`
   ${items.length > 0 && html`<h4>${title}</h4>`}
   ${items.map(
     ({ text, run }) =>
@@ -172,7 +172,7 @@ function DiagnosisResult({
       )}
     </ol>
     ${evidence.length > 0 && html`<ul>${evidence.map((text) => html`<li>${text}</li>`)}</ul>`}
-    ${adviceList("Possible causes", candidates)} ${adviceList("What to do", fix)}
+    ${renderAdvice("Possible causes", candidates)} ${renderAdvice("What to do", fix)}
     ${warnings.map((text) => html`<p class="muted">Warning: ${text}</p>`)}
   `
 }

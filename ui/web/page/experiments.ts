@@ -17,19 +17,19 @@ interface ExperimentsProps {
 
 /** Shows the buttons that inject and repair faults in a lab. */
 export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
-  const [busy, setBusy] = useState(false)
+  const [isBusy, setBusy] = useState(false)
   const change = async (experiment: InjectableFault) => {
     setBusy(true)
-    const wanted = JSON.stringify({ ...experiment, broken: !experiment.broken })
+    const wanted = JSON.stringify({ ...experiment, isBroken: !experiment.isBroken })
     report(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
     setBusy(false)
   }
   return html`
     <p class="experiments">
       ${experiments.map(
-        (one) => html`
-          <button type="button" disabled=${busy} class=${one.broken ? "broken" : ""} onClick=${() => change(one)}>
-            ${names[one.target][one.broken ? "restore" : "break"]}
+        (experiment) => html`
+          <button type="button" disabled=${isBusy} class=${experiment.isBroken ? "broken" : ""} onClick=${() => change(experiment)}>
+            ${names[experiment.target][experiment.isBroken ? "restore" : "break"]}
           </button>
         `,
       )}

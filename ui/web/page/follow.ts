@@ -41,12 +41,12 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
-        const news = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: mergeChanges(changes, news) }
+        const added = before === undefined ? [] : diffViewModels(before, model)
+        return { model, changes: mergeChanges(changes, added) }
       })
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeRequestError(thrown) }))
-      if (thrown instanceof RequestError && thrown.final) return
+      if (thrown instanceof RequestError && thrown.isFinal) return
       // A restarted server numbers its versions anew.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))
@@ -55,17 +55,17 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
 }
 
 /** Applies an update. Unchanged parts keep their identity. */
-function applyUpdate(before: ViewModel | undefined, { whole, model, services, removed }: ViewModelUpdate): ViewModel {
-  if (whole || before === undefined) return { ...(model as ViewModel), services }
+function applyUpdate(before: ViewModel | undefined, { isFull, model, services, removed }: ViewModelUpdate): ViewModel {
+  if (isFull || before === undefined) return { ...(model as ViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }
-  const changed = new Map(services.map((one) => [one.key, one]))
+  const changed = new Map(services.map((service) => [service.key, service]))
   const left = new Set(removed)
   const list = before.services.flatMap((old) => {
     const next = changed.get(old.key) ?? old
     changed.delete(old.key)
     return left.has(old.key) ? [] : [next]
   })
-  const isMore = changed.size > 0
-  if (isMore) list.push(...changed.values())
-  return { ...before, ...model, services: isMore ? list.sort((a, b) => (a.key < b.key ? -1 : 1)) : list }
+  const hasNewServices = changed.size > 0
+  if (hasNewServices) list.push(...changed.values())
+  return { ...before, ...model, services: hasNewServices ? list.sort((a, b) => (a.key < b.key ? -1 : 1)) : list }
 }

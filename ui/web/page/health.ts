@@ -6,7 +6,7 @@ import { problemSearchTerm as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 
-function linkOf({ view, service, severity }: HealthItem): string {
+function toItemHref({ view, service, severity }: HealthItem): string {
   if (service !== undefined) return toHref({ view: "map", service })
   return toHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
 }
@@ -14,7 +14,7 @@ function linkOf({ view, service, severity }: HealthItem): string {
 /** The verdict and the counts, for the header. */
 export const HealthSummary = ({ health }: { readonly health: Health }) => html`
   <a class=${`headline ${health.severity}`} href="#/map">${health.headline}</a>
-  <span class="counts">${health.counts.map((one) => html`<a class=${one.severity} href=${linkOf(one)}>${one.text}</a>`)}</span>
+  <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}</span>
 `
 
 /** Lists failed and incomplete checks, each with a link to its details. */
@@ -25,7 +25,7 @@ export function ProblemList({ problems }: Pick<Health, "problems">) {
     <section class="card problems" aria-label="Problems">
       <ul>
         ${(isExpanded ? problems : problems.slice(0, maxCollapsed)).map(
-          (one) => html`<li><i class=${`mark ${one.severity}`}></i><a href=${linkOf(one)}>${one.text}</a></li>`,
+          (item) => html`<li><i class=${`mark ${item.severity}`}></i><a href=${toItemHref(item)}>${item.text}</a></li>`,
         )}
       </ul>
       ${

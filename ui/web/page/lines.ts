@@ -15,22 +15,22 @@ export function ConnectionLines({
   readonly sessions: readonly SessionModel[]
   readonly selected?: ServiceModel
 }) {
-  const own = useRef<SVGSVGElement>(null)
+  const svg = useRef<SVGSVGElement>(null)
   const [lines, setLines] = useState<readonly Line[]>([])
   useLayoutEffect(() => {
-    const map = own.current?.parentElement
+    const map = svg.current?.parentElement
     if (!map) return undefined
     const draw = () =>
       setLines(
         isOneRow(map, ".router") && isOneRow(map, ".node")
-          ? sessions.flatMap((session) => lineOf(map, session, selected) ?? [])
+          ? sessions.flatMap((session) => computeLine(map, session, selected) ?? [])
           : [],
       )
     const resized = new ResizeObserver(draw)
     resized.observe(map)
     return () => resized.disconnect()
   }, [sessions, selected])
-  return html`<svg class="lines" ref=${own} aria-hidden="true">
+  return html`<svg class="lines" ref=${svg} aria-hidden="true">
     ${lines.map(({ path, className }) => html`<path d=${path} class=${className} />`)}
   </svg>`
 }
@@ -39,7 +39,7 @@ export function ConnectionLines({
 const isOneRow = (map: HTMLElement, selector: string): boolean =>
   new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
 
-function lineOf(map: HTMLElement, { router, node, up }: SessionModel, selected?: ServiceModel): Line | undefined {
+function computeLine(map: HTMLElement, { router, node, up }: SessionModel, selected?: ServiceModel): Line | undefined {
   const from = map.querySelector(`[data-router="${CSS.escape(router)}"]`)?.getBoundingClientRect()
   const to = map.querySelector(`[data-node="${CSS.escape(node)}"]`)?.getBoundingClientRect()
   if (from === undefined || to === undefined) return undefined
@@ -47,9 +47,9 @@ function lineOf(map: HTMLElement, { router, node, up }: SessionModel, selected?:
   const [x1, y1] = [from.left + from.width / 2 - origin.left, from.bottom - origin.top]
   const [x2, y2] = [to.left + to.width / 2 - origin.left, to.top - origin.top]
   const middle = (y1 + y2) / 2
-  const carries = selected?.bgp.includes(node) === true
+  const isCarrying = selected?.bgp.includes(node) === true
   return {
     path: `M${x1} ${y1}C${x1} ${middle} ${x2} ${middle} ${x2} ${y2}`,
-    className: `${up ? "up" : "down"}${carries ? " carries" : ""}`,
+    className: `${up ? "up" : "down"}${isCarrying ? " carries" : ""}`,
   }
 }

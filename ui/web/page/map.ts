@@ -35,12 +35,12 @@ export function MapView({ model, order = [], report, view, selected, highlighted
   const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
   const root = useMoveAnimation(services)
-  const nodeOf = (node: NodeModel) => {
+  const renderNode = (node: NodeModel) => {
     const { name } = node
     const own = (held.get(name) ?? []).map(({ service }) => service)
-    const props = { node, own, sessions: sessions.filter((one) => one.node === name), rank: order.indexOf(name) }
+    const props = { node, own, sessions: sessions.filter((item) => item.node === name), rank: order.indexOf(name) }
     if (areMany) return html`<${NodeTile} key=${name} ...${props} />`
-    const breakable = report === undefined ? [] : experiments.filter((one) => one.node === name)
+    const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>
         ${breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`}
@@ -64,7 +64,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
         ${segments.map(
           ([segment, members]) => html`
             <section key=${segment} style=${{ flexGrow: members.length }} aria-label=${segment ? `Segment ${segment}` : "Nodes"}>
-              <div class=${areMany ? "nodes small" : "nodes"}>${members.map(nodeOf)}</div>
+              <div class=${areMany ? "nodes small" : "nodes"}>${members.map(renderNode)}</div>
               ${segment && html`<p class="wire">Segment <span class="mono">${segment}</span></p>`}
             </section>
           `,

@@ -14,7 +14,7 @@ interface NodeProps {
   readonly rank: number
 }
 
-function stateOf({ speaker, problem }: NodeModel): { readonly severity: string; readonly text?: string } {
+function describeNodeState({ speaker, problem }: NodeModel): { readonly severity: string; readonly text?: string } {
   if (speaker === "not-known") return { severity: "plain" }
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
@@ -29,7 +29,7 @@ interface CardProps extends NodeProps {
 
 /** Shows a node with its sessions and addresses. */
 export function NodeCard({ node, own, sessions, rank, focus, children }: CardProps) {
-  const state = stateOf(node)
+  const state = describeNodeState(node)
   const severity = state.severity === "good" && sessions.some(({ up }) => !up) ? "warn" : state.severity
   return html`
     <article class=${`card node ${severity}`} data-node=${node.name}>
@@ -51,7 +51,7 @@ export function NodeCard({ node, own, sessions, rank, focus, children }: CardPro
 
 /** Shows a node as a small tile, for large clusters. */
 export function NodeTile({ node, own, sessions, rank }: NodeProps) {
-  const state = stateOf(node)
+  const state = describeNodeState(node)
   const down = sessions.filter(({ up }) => !up).length
   const severity = down > 0 ? "bad" : state.severity
   const text = state.text ?? (down > 0 ? `${formatCount(down, "BGP session")} down` : rank === 1 ? "Standby" : "")

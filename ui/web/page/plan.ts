@@ -13,7 +13,7 @@ type Answer = Plan | { readonly errors: readonly FileError[] }
 export function PlanView({ model }: { readonly model: ViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
-  const [over, setOver] = useState(false)
+  const [isDragOver, setDragOver] = useState(false)
   const plan = async (manifests: string) => {
     setText(manifests)
     setAnswer(undefined)
@@ -24,9 +24,9 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
       setAnswer(describeRequestError(thrown))
     }
   }
-  const dropped = async (event: DragEvent) => {
+  const onDrop = async (event: DragEvent) => {
     event.preventDefault()
-    setOver(false)
+    setDragOver(false)
     const files = [...(event.dataTransfer?.files ?? [])]
     const texts = await Promise.all(files.map((file) => file.text()))
     await plan(texts.length > 0 ? texts.join("\n---\n") : (event.dataTransfer?.getData("text") ?? ""))
@@ -34,13 +34,13 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
   return html`
     <div class="plan">
       <section
-        class=${`card drop ${over ? "over" : ""}`}
+        class=${`card drop ${isDragOver ? "over" : ""}`}
         onDragOver=${(event: DragEvent) => {
           event.preventDefault()
-          setOver(true)
+          setDragOver(true)
         }}
-        onDragLeave=${() => setOver(false)}
-        onDrop=${dropped}
+        onDragLeave=${() => setDragOver(false)}
+        onDrop=${onDrop}
       >
         <label for="manifests">Drop manifests here, or paste them. Nothing is applied.</label>
         <textarea
@@ -66,7 +66,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
       html`
         <h3>The map after it is applied</h3>
         <${MapView}
-          model=${modelAfter(model, answer)}
+          model=${applyPlan(model, answer)}
           highlighted=${new Set(answer.services.map(({ service }) => service))}
           view="plan"
         />
@@ -102,14 +102,14 @@ function Planned({ answer }: { readonly answer: Answer }) {
 }
 
 /** The view model once the manifests are applied. */
-function modelAfter(model: ViewModel, { services: changes }: Plan): ViewModel {
-  const services = new Map(model.services.map((one) => [one.key, one]))
+function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
+  const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
     const { layer2, bgp } = announcements
     const stops = new Set(bgp.stops.flatMap(({ nodes }) => nodes))
     const nodes = [
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
-      ...bgp.starts.flatMap((one) => one.nodes),
+      ...bgp.starts.flatMap((item) => item.nodes),
     ]
     // Keep the current node if the plan does not change it.
     const answering =
@@ -129,11 +129,11 @@ function modelAfter(model: ViewModel, { services: changes }: Plan): ViewModel {
 function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {
   const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements
-  const moves = before.join() !== after.join()
+  const isMoved = before.join() !== after.join()
   return html`
     <article class="card change" data-service=${service}>
       <h4>${service}</h4>
-      ${moves && html`<p>Address <${Arrow} from=${before.join(", ") || "none"} to=${after.join(", ") || "none"} />${pool !== undefined && after.length > 0 && ` from pool ${pool}`}</p>`}
+      ${isMoved && html`<p>Address <${Arrow} from=${before.join(", ") || "none"} to=${after.join(", ") || "none"} />${pool !== undefined && after.length > 0 && ` from pool ${pool}`}</p>`}
       ${layer2.before !== layer2.after && html`<p>Answered by <${Arrow} from=${layer2.before ?? "none"} to=${layer2.after ?? "none"} /></p>`}
       ${bgp.stops.map(({ prefix, peers, nodes }) => html`<p><b class="bad">−</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}
       ${bgp.starts.map(({ prefix, peers, nodes }) => html`<p><b class="good">+</b> <span class="mono">${prefix}</span> to ${peers.join(", ")} from ${nodes.join(", ")}</p>`)}

@@ -85,7 +85,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
   return html`
     <div class="cells">
       ${cells.map(({ offset, ip }) => {
-        if (ip === undefined) return html`<span class="mono">${lastPart(first, offset)}</span>`
+        if (ip === undefined) return html`<span class="mono">${formatLastGroup(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
         return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
           <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}
@@ -97,7 +97,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
 }
 
 /** Returns the last group of an address: `.203`, `:21f`. */
-function lastPart(first: string, offset: number): string {
+function formatLastGroup(first: string, offset: number): string {
   const sign = first.includes(":") ? ":" : "."
   const [end = ""] = first.split(sign).slice(-1)
   return sign === "."

@@ -27,9 +27,9 @@ function read(): Route {
 export function useRoute(): Route {
   const [place, setPlace] = useState(read)
   useEffect(() => {
-    const changed = () => setPlace(read())
-    addEventListener("hashchange", changed)
-    return () => removeEventListener("hashchange", changed)
+    const onHashChange = () => setPlace(read())
+    addEventListener("hashchange", onHashChange)
+    return () => removeEventListener("hashchange", onHashChange)
   }, [])
   return place
 }

@@ -54,7 +54,7 @@ function matches(
 }
 
 /** Row height in pixels. Must match style.css. */
-const rowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
+const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
   readonly services: readonly ServiceModel[]
@@ -68,7 +68,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
   const [visible, setVisible] = useState({ from: 0, count: 60 })
   const updateVisibleRows = () => {
     const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
-    const height = rowHeight()
+    const height = getRowHeight()
     const next = {
       from: Math.max(0, Math.floor(scrollTop / height) - 10),
       count: Math.ceil(clientHeight / height) + 20,
@@ -82,12 +82,12 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
     return () => resized.disconnect()
   }, [])
   useLayoutEffect(() => {
-    const at = services.findIndex(({ key }) => key === selected) * rowHeight()
+    const at = services.findIndex(({ key }) => key === selected) * getRowHeight()
     const element = box.current
     if (at < 0 || element === null) return
     if (at < element.scrollTop) element.scrollTop = at
-    else if (at + rowHeight() > element.scrollTop + element.clientHeight)
-      element.scrollTop = at + rowHeight() - element.clientHeight
+    else if (at + getRowHeight() > element.scrollTop + element.clientHeight)
+      element.scrollTop = at + getRowHeight() - element.clientHeight
   }, [selected])
   const { from, count } = visible
   return html`
@@ -95,8 +95,8 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
       <div class="row head" role="row">
         ${["Namespace", "Name", "Address", "Ports", "Pool", "Announced by", "Age"].map((text) => html`<span role="columnheader">${text}</span>`)}
       </div>
-      <div class="all" style=${{ height: `${services.length * rowHeight()}px` }}>
-        <div style=${{ transform: `translateY(${from * rowHeight()}px)` }}>
+      <div class="all" style=${{ height: `${services.length * getRowHeight()}px` }}>
+        <div style=${{ transform: `translateY(${from * getRowHeight()}px)` }}>
           ${services
             .slice(from, from + count)
             .map(

@@ -10,14 +10,15 @@ const shownMs = 86_400_000
 /** Lists BGP and BFD sessions by router. Sessions that are down come first. */
 export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
   const nowMs = useNow()
-  const { answer: pasts } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
+  const { answer: histories } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
-  const downCount = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
-  const pastOf = ({ node, router }: SessionModel) => pasts?.find((one) => one.node === node && one.router === router)
+  const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
+  const findHistory = ({ node, router }: SessionModel) =>
+    histories?.find((history) => history.node === node && history.router === router)
   return html`
     <div class="sessions">
       ${routers
-        .toSorted((a, b) => downCount(b.name) - downCount(a.name))
+        .toSorted((a, b) => countDown(b.name) - countDown(a.name))
         .map(({ name, address, asn }) => {
           const own = sessions.filter(({ router }) => router === name).toSorted((a, b) => Number(a.up) - Number(b.up))
           const up = own.filter((session) => session.up).length
@@ -32,7 +33,7 @@ export function SessionsView({ model: { sessions, routers } }: { readonly model:
                 </tr>
               </thead>
               <tbody>
-                ${own.map((session) => html`<${Session} key=${session.node} ...${{ session, past: pastOf(session), nowMs }} />`)}
+                ${own.map((session) => html`<${Session} key=${session.node} ...${{ session, past: findHistory(session), nowMs }} />`)}
               </tbody>
             </table>
           </article>

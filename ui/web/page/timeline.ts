@@ -84,7 +84,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
     if (severity === "bad") count.bad++
   }
   const maxCount = Math.max(4, ...counts.map(({ all }) => all))
-  const moved = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
+  const onInput = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
     const wanted = currentTarget.valueAsNumber
     setAtMs(wanted >= nowMs ? undefined : wanted)
   }
@@ -104,7 +104,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
           `
         })}
       </svg>
-      <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${moved} />
+      <input type="range" aria-label="Moment" min=${fromMs} max=${nowMs} value=${atMs ?? nowMs} step="1" onInput=${onInput} />
       <p class="muted ends"><span>${formatDate(fromMs)} ${formatTimeOfDay(fromMs)}</span><span>now</span></p>
     </section>
   `

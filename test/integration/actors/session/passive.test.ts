@@ -195,7 +195,7 @@ for (const [title, routerId] of [
     await bird.stop()
   })
 
-const withAo = requires(namespaces, condition(network.tcpAo === true, "this kernel has no TCP-AO")).serial
+const withAo = requires(namespaces, condition(network.supportsTcpAo === true, "this kernel has no TCP-AO")).serial
 withAo("TCP-AO works between an active and a passive speaker, and a wrong key gets no response", async (t) => {
   const port = await freePort()
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
@@ -217,7 +217,7 @@ withAo("TCP-AO works between an active and a passive speaker, and a wrong key ge
 })
 
 test("without kernel support for TCP-AO, the session stays Idle and names the required version", async (t) => {
-  const speaker = startSpeaker({ parts: { network: { ...network, tcpAo: false } } })
+  const speaker = startSpeaker({ parts: { network: { ...network, supportsTcpAo: false } } })
   const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session
   speaker.want({ name: "router", session, routes })

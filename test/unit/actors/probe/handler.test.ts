@@ -16,7 +16,7 @@ function setUp(answer: ProbeReply | undefined = { kind: "observed", observations
     calls,
     later: (ms: number) => void (nowMs += ms),
     post: async (query: string, method = "POST") => {
-      const head = { method, path: "/debug/probe", local: true, header: () => "", body: "" }
+      const head = { method, path: "/debug/probe", isLocal: true, header: () => "", body: "" }
       const response = await handler({ ...head, query: new URLSearchParams(query) })
       return `${response?.status} ${response?.body.trim()}`
     },

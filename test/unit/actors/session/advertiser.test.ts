@@ -89,7 +89,7 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
   const speaker = startSpeaker({
     parts: {
       network: {
-        tcpRouting: true,
+        supportsTcpRouting: true,
         sendToAllNodes(device) {
           devices.push(device)
           return sendResult

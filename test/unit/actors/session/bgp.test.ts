@@ -349,7 +349,7 @@ test.serial("a network that supports signing gets the password with the target",
   const speaker = startSpeaker({
     parts: {
       network: {
-        tcpMd5: true,
+        supportsTcpMd5: true,
         connectTcp(to, on) {
           const { md5Password, ...plain } = to
           targets.push(md5Password ?? "none")

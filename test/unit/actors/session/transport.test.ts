@@ -3,7 +3,7 @@ import type { SessionSettings } from "../../../../actors/session/messages.ts"
 import { defaultConnectBackoff, resolveBgpSession } from "../../../../actors/session/settings.ts"
 import type { Network } from "../../../../supervision/environment.ts"
 
-const able = { tcpMd5: true, tcpRouting: true } as Network
+const able = { supportsTcpMd5: true, supportsTcpRouting: true } as Network
 const unable = {} as Network
 const settings: SessionSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
@@ -91,7 +91,7 @@ for (const [more, network, text] of [
   ],
   [
     { authentication: { ...key, key: "hunter2".repeat(12) } },
-    { ...able, tcpAo: true },
+    { ...able, supportsTcpAo: true },
     "the TCP-AO key exceeds Linux's limit of 80 octets",
   ],
   [{ passive: true }, able, "a passive session needs a listen port"],
