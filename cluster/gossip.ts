@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
 import { deriveMetallbKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
@@ -11,7 +12,7 @@ import {
   type SwimEvent,
   initialSwimState,
   listMembers,
-  type SwimState as MachineState,
+  type SwimState,
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownMemberAddresses } from "./known-ring.ts"
@@ -37,7 +38,7 @@ interface GossipState {
   readonly config: ResolvedGossipConfig
   /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
-  readonly machine: MachineState
+  readonly machine: SwimState
   /** Whether inbound traffic is handled. If it starts closed, the first `peers` message opens it. */
   readonly inbound: { open: boolean }
   readonly udp: BoundUdpSocket
@@ -232,7 +233,7 @@ function verify(state: GossipState, request: VerifyRequest, context: Gossip): Go
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
   const { name, at, timeoutMs } = request
-  const event: SwimEvent = { kind: "verify", id, node: name, ...(at && { at }), timeoutMs }
+  const event: SwimEvent = omitUndefined({ kind: "verify", id, node: name, at, timeoutMs })
   return advance({ ...state, lastVerifyId, verifying }, event, context)
 }
 
@@ -267,7 +268,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
     case "send": {
       const seal = sealing(config, state.peerKeys.of(effect.to.address), context)
       const wrapping = { label: config.label, compress: config.settings.enableCompression, checksum: effect.checksum }
-      state.udp.send(encodePacket(effect.payload, { ...wrapping, ...(seal ? { sealing: seal } : {}) }), effect.to)
+      state.udp.send(encodePacket(effect.payload, { ...wrapping, sealing: seal }), effect.to)
       return { ...state, packetsSent: state.packetsSent + 1 }
     }
     case "open":

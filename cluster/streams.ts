@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { maxRingSize, computeStreamLimits } from "../protocols/memberlist/numbers.ts"
 import type { EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts"
@@ -9,7 +10,7 @@ import {
   type StreamDirection,
   encryptAndLabelStream,
 } from "../protocols/memberlist/stream.ts"
-import type { Network, TcpConnection, TcpHandlers } from "../supervision/environment.ts"
+import type { Network, TcpConnection, TcpHandlers, TcpTarget } from "../supervision/environment.ts"
 import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
 import type { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
@@ -56,6 +57,7 @@ interface InboundStream extends Stream, StreamUsage {
   /** The number of bytes received after the message, or after this node rejected it. */
   excessBytes: number
 }
+/** The number of bytes after the message at which an inbound stream is destroyed. */
 const maxExcessBytes = 256 << 10
 
 const isSameTable = (a: PushPull, b: PushPull): boolean =>
@@ -159,7 +161,7 @@ export class GossipStreams {
       // deadline does.
       stream.connection?.end()
     }
-    const target = { ...to, timeoutMs: Math.max(1, timeoutMs), ...(sourceAddress ? { sourceAddress } : {}) }
+    const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // This node chose the peer, so it accepts a reply of the maximum size.
       const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", computeStreamLimits(maxRingSize))
@@ -227,11 +229,10 @@ export class GossipStreams {
 
   #encode(message: StreamMessage, direction: StreamDirection, to: string): Uint8Array {
     const { security, sealing, peerKeys } = this.#options
-    const seal = sealing(peerKeys.of(to))
     return encryptAndLabelStream(this.#pack(message), {
       direction,
       label: security.label,
-      ...(seal ? { sealing: seal } : {}),
+      sealing: sealing(peerKeys.of(to)),
     })
   }
 

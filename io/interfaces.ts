@@ -1,40 +1,22 @@
 import { setOrDelete, takeSetValues } from "../common/collections.ts"
 import type { DescriptorTable } from "./descriptors.ts"
-import {
-  errno,
-  addressFamily,
-  socketLevel,
-  messageFlag,
-  netlinkFlag,
-  netlinkOption,
-  netlinkRoute,
-  netlinkType,
-  socketType,
-} from "./linux.ts"
+import { addressFamily, netlinkRoute, netlinkType, socketType } from "./linux.ts"
 import {
   decodeAddress,
   decodeLink,
   encodeDumpRequest,
-  readNetlinkError,
-  type NetlinkLink,
-  type LinkAddress,
-  splitNetlinkMessages,
-  type NetlinkMessage,
   encodeLinkRequest,
+  type LinkAddress,
+  type NetlinkLink,
 } from "./netlink.ts"
+import { bindNetlink, dumpNetlink, enableStrictChecking } from "./netlink-socket.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
-import { bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
+/** A network interface with its IP addresses. */
 export interface NetworkInterface extends NetlinkLink {
   readonly addresses: readonly LinkAddress[]
 }
-
-/** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
-const bufferLength = 65536
-const buffer = new Uint8Array(bufferLength)
-/** The maximum number of attempts at a netlink dump, which a concurrent change can interrupt. */
-const attempts = 5
 
 /**
  * Lists all links of this network namespace and their addresses, in the kernel's order. With `index`, lists only that
@@ -50,70 +32,23 @@ export function listInterfaces(
   try {
     const bound = bindNetlink(fd, 0)
     if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
-    // Old kernels reject this option and return unfiltered results.
-    setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
-    const links = dump(fd, netlinkType.getLink, netlinkType.newLink, decodeLink, index)
+    enableStrictChecking(fd)
+    const encodeRequest = (type: Parameters<typeof encodeDumpRequest>[0]): Uint8Array =>
+      index === undefined ? encodeDumpRequest(type) : encodeLinkRequest(type, index)
+    const links = dumpNetlink(fd, encodeRequest(netlinkType.getLink), netlinkType.newLink, decodeLink, "interfaces")
     if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
-    const addresses = dump(fd, netlinkType.getAddress, netlinkType.newAddress, decodeAddress, index)
+    const addresses = dumpNetlink(
+      fd,
+      encodeRequest(netlinkType.getAddress),
+      netlinkType.newAddress,
+      decodeAddress,
+      "interfaces",
+    )
     if (!addresses.ok) return addresses
-    return { ok: true, value: joined(links.value, addresses.value) }
+    const byIndex = Map.groupBy(addresses.value, (address) => address.index)
+    return { ok: true, value: links.value.map((link) => ({ ...link, addresses: byIndex.get(link.index) ?? [] })) }
   } finally {
     descriptors.close(fd)
-  }
-}
-
-/** Binds a netlink socket to the multicast `groups`, a bit mask. Returns 0 or a negative errno. */
-export function bindNetlink(fd: number, groups: number): number {
-  const address = Buffer.alloc(12)
-  address.writeUInt16LE(addressFamily.netlink, 0)
-  address.writeUInt32LE(groups, 8)
-  return bind(fd, address, address.length)
-}
-
-function joined(links: readonly NetlinkLink[], addresses: readonly LinkAddress[]): NetworkInterface[] {
-  const byIndex = Map.groupBy(addresses, ({ index }) => index)
-  return links.map((link) => ({
-    ...link,
-    addresses: byIndex.get(link.index) ?? [],
-  }))
-}
-
-type DumpType = Parameters<typeof encodeDumpRequest>[0]
-
-function dump<T>(
-  fd: number,
-  request: DumpType,
-  answer: number,
-  decode: (body: DataView) => T | undefined,
-  index: number | undefined,
-): SyscallResult<T[]> {
-  for (let attempt = 1; ; attempt++) {
-    const bytes = index === undefined ? encodeDumpRequest(request) : encodeLinkRequest(request, index)
-    const sent = transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-    if (sent < 0) return toSyscallFailure("requesting interfaces", sent)
-    const found = readResponse(fd)
-    if (!found.ok) return found
-    const interrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
-    if (interrupted && attempt < attempts) continue
-    const values = found.value.filter(({ type }) => type === answer).map(({ body }) => decode(body))
-    return { ok: true, value: values.filter((value) => value !== undefined) }
-  }
-}
-
-/** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
-function readResponse(fd: number): SyscallResult<NetlinkMessage[]> {
-  const all: NetlinkMessage[] = []
-  for (;;) {
-    const length = receive(fd, buffer, bufferLength, messageFlag.doNotWait)
-    if (length === errno.intr) continue
-    if (length < 0) return toSyscallFailure("reading interfaces", length)
-    for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
-      if (message.type === netlinkType.done) return { ok: true, value: all }
-      if (message.type === netlinkType.error)
-        return toSyscallFailure("reading interfaces", readNetlinkError(message.body))
-      all.push(message)
-      if ((message.flags & netlinkFlag.multipart) === 0) return { ok: true, value: all }
-    }
   }
 }
 

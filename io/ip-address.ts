@@ -1,4 +1,5 @@
 import { SocketAddress } from "node:net"
+import { addressFamily } from "./linux.ts"
 
 /** Parses an IP address into 4 or 16 bytes. Returns undefined if it is invalid or has a zone. */
 export function parseAddressBytes(text: string): Uint8Array | undefined {
@@ -31,4 +32,18 @@ function expanded(address: string): Uint8Array {
   const [left, right] = [groupsIn(head), groupsIn(tail ?? "")]
   const groups = [...left, ...Array.from({ length: 8 - left.length - right.length }, () => 0), ...right]
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]))
+}
+
+/**
+ * Encodes a sockaddr_in or sockaddr_in6 without a scope, so a link-local address uses the interface that the socket is
+ * bound to. Returns undefined if the address or port is invalid.
+ */
+export function encodeSocketAddress(address: string, port: number): Uint8Array | undefined {
+  const ip = parseAddressBytes(address)
+  if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined
+  const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
+  bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
+  bytes.writeUInt16BE(port, 2)
+  bytes.set(ip, ip.length === 4 ? 4 : 8)
+  return bytes
 }

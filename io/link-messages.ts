@@ -1,8 +1,9 @@
 import { networkInterfaces } from "node:os"
+import { encodeSocketAddress } from "./ip-address.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, messageFlag, socketProtocol, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { bind, closeDescriptor, interfaceIndex, socket, transmitTo } from "./system-calls.ts"
-import { toMissingDeviceFailure, setIntegerOption, setTcpOptions, encodeSocketAddress } from "./tcp-options.ts"
+import { toMissingDeviceFailure, setIntegerOption, setTcpOptions } from "./tcp-options.ts"
 
 /**
  * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861

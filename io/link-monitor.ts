@@ -1,5 +1,5 @@
 import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
-import { bindNetlink } from "./interfaces.ts"
+import { bindNetlink } from "./netlink-socket.ts"
 import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { Cancel, PollLoop } from "./poll-loop.ts"

@@ -37,7 +37,9 @@ export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd,
 export const schedulingPolicy = { ordinary: 0, roundRobin: 2 } as const
 /** RLIMIT_RTTIME, see getrlimit(2). */
 export const rlimitRttime = 15
-export const pollEvent = { in: 1, err: 8 } as const
+export const pollEvent = { in: 1 } as const
+
+/** Negated error numbers, as the functions of `system-calls.ts` return them. */
 export const errno = {
   noEntry: -2,
   noProcess: -3,
@@ -58,7 +60,6 @@ export const netlinkOption = { strictCheck: 12 } as const
 export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
 export const netlinkFlag = {
   request: 1,
-  multipart: 2,
   dump: 0x300,
   dumpInterrupted: 0x10,
   replace: 0x100,

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { parseAddressBytes, formatAddress } from "./ip-address.ts"
 import {
   addressFamily,
@@ -17,6 +18,7 @@ export interface KernelNextHop {
   readonly interfaceIndex: number
 }
 
+/** A unicast route in one of the kernel's routing tables. */
 export interface KernelRoute {
   readonly table: number
   /** The destination prefix, in canonical CIDR notation. */
@@ -40,6 +42,7 @@ const headerLength = 16
 const bodyLength = 12
 /** The size of rtnexthop. */
 const hopLength = 8
+/** Table IDs from this value on do not fit into the one-byte field, and are sent only as an attribute. */
 const compatibleTable = 256
 
 /** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */
@@ -50,8 +53,8 @@ export function encodeRouteRequest(
 ): Uint8Array | undefined {
   const to = prefixBytes(prefix)
   if (to === undefined) return undefined
-  const hops = nextHops.map((hop) => hopAttributes(hop, to.family))
-  if (hops.some((hop) => hop === undefined) || (action === "set" && hops.length === 0)) return undefined
+  const hops = nextHops.flatMap((hop) => hopAttributes(hop, to.family) ?? [])
+  if (hops.length < nextHops.length || (action === "set" && hops.length === 0)) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(to.family, 0)
   body.writeUInt8(to.length, 1)
@@ -62,12 +65,7 @@ export function encodeRouteRequest(
     ...(to.length === 0 ? [] : [attribute(routeAttribute.destination, to.bytes)]),
     attribute(routeAttribute.table, number(table)),
     attribute(routeAttribute.priority, number(metric)),
-    ...(action === "remove"
-      ? []
-      : nextHopAttributes(
-          nextHops,
-          hops.filter((hop) => hop !== undefined),
-        )),
+    ...(action === "remove" ? [] : nextHopAttributes(nextHops, hops)),
   ]
   const flags = netlinkFlag.create | netlinkFlag.replace
   return action === "set"
@@ -134,13 +132,13 @@ export function encodeRouteDump(of: number, protocol: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(of, 0)
   body.writeUInt8(protocol, 5)
-  return withFlags(message(netlinkType.getRoute, 0, [body]), netlinkFlag.request | netlinkFlag.dump)
+  return message(netlinkType.getRoute, netlinkFlag.dump, [body])
 }
 
 export function encodeRuleDump(of: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(of, 0)
-  return withFlags(message(netlinkType.getRule, 0, [body]), netlinkFlag.request | netlinkFlag.dump)
+  return message(netlinkType.getRule, netlinkFlag.dump, [body])
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
@@ -152,7 +150,7 @@ export function encodeRouteLookup(address: string, interfaceIndex: number | unde
   body.writeUInt8(bytes.length * 8, 1)
   const parts = [body, attribute(routeAttribute.destination, bytes)]
   if (interfaceIndex !== undefined) parts.push(attribute(routeAttribute.outInterface, number(interfaceIndex)))
-  return withFlags(message(netlinkType.getRoute, 0, parts), netlinkFlag.request)
+  return message(netlinkType.getRoute, 0, parts)
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
@@ -187,7 +185,7 @@ export function decodeUnicastRoute(body: DataView): UnicastRoute | undefined {
   const [hop] = route.nextHops
   const interfaceIndex = hop?.interfaceIndex ?? readOutputInterface(body)
   if (interfaceIndex === undefined) return undefined
-  return { prefix: route.prefix, interfaceIndex, ...(hop && { gateway: hop.gateway }) }
+  return omitUndefined({ prefix: route.prefix, interfaceIndex, gateway: hop?.gateway })
 }
 
 export interface DecodedRoute extends KernelRoute {
@@ -250,14 +248,14 @@ export function decodeRule(body: DataView): (KernelRule & { readonly protocol: n
   const from = prefixText(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
   if (from === undefined) return undefined
   const suppress = numberIn(attributes.get(ruleAttribute.suppressPrefixLength))
-  return {
+  return omitUndefined({
     from,
     table: numberIn(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
     priority: numberIn(attributes.get(ruleAttribute.priority)) ?? 0,
     protocol: attributes.get(ruleAttribute.protocol)?.[0] ?? 0,
     // The kernel reports an unset value as 0xffffffff.
-    ...(suppress === undefined || suppress === 0xffff_ffff ? {} : { suppressPrefixLength: suppress }),
-  }
+    suppressPrefixLength: suppress === 0xffff_ffff ? undefined : suppress,
+  })
 }
 
 function prefixText(of: number, length: number, bytes: Uint8Array | undefined): string | undefined {
@@ -295,8 +293,9 @@ function message(type: number, flags: number, parts: readonly Uint8Array[]): Buf
   const bytes = Buffer.concat([Buffer.alloc(headerLength), ...parts])
   bytes.writeUInt32LE(bytes.length, 0)
   bytes.writeUInt16LE(type, 4)
+  bytes.writeUInt16LE(netlinkFlag.request | flags, 6)
   bytes.writeUInt32LE(1, 8)
-  return withFlags(bytes, netlinkFlag.request | flags)
+  return bytes
 }
 
 /** Sets the sequence number of a request in place, and returns the request. */
@@ -308,8 +307,3 @@ export function setSequenceNumber(request: Uint8Array, number: number): Uint8Arr
 /** Returns the sequence number of the request that an NLMSG_ERROR refers to. */
 export const readFailedSequenceNumber = (body: DataView): number =>
   body.byteLength < 16 ? 0 : body.getUint32(12, true)
-
-function withFlags(bytes: Buffer, flags: number): Buffer {
-  bytes.writeUInt16LE(flags, 6)
-  return bytes
-}

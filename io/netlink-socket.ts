@@ -1,4 +1,3 @@
-import { bindNetlink } from "./interfaces.ts"
 import {
   errno,
   addressFamily,
@@ -12,10 +11,11 @@ import {
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
 import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
+import { bind, closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 export const netlinkBufferBytes = 65_536
+const buffer = new Uint8Array(netlinkBufferBytes)
 /** The maximum number of attempts at a netlink dump, which a concurrent change can interrupt. */
 const attempts = 5
 
@@ -31,14 +31,22 @@ export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): Sys
   }
 }
 
+/** Binds a netlink socket to the multicast `groups`, a bit mask. Returns 0 or a negative errno. */
+export function bindNetlink(fd: number, groups: number): number {
+  const address = Buffer.alloc(12)
+  address.writeUInt16LE(addressFamily.netlink, 0)
+  address.writeUInt32LE(groups, 8)
+  return bind(fd, address, address.length)
+}
+
 /** Makes the kernel apply the filters of dump requests. Old kernels ignore this. */
 export function enableStrictChecking(fd: number): void {
   setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
- * Runs a dump and decodes the messages of `type`. If `limit` is reached, the rest is unread and the socket must not be
- * reused.
+ * Runs a dump, or a request for one object, and decodes the messages of `type`. If `limit` is reached, the rest is
+ * unread and the socket must not be reused.
  */
 export function dumpNetlink<T>(
   fd: number,
@@ -48,11 +56,12 @@ export function dumpNetlink<T>(
   subject = "routes",
   limit = Number.POSITIVE_INFINITY,
 ): SyscallResult<T[]> {
+  const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkFlag.dump) !== 0
   for (let attempt = 1; ; attempt++) {
     const sent = transmit(fd, request, request.length, messageFlag.noSignal)
     if (sent < 0) return toPlainSyscallFailure(`requesting ${subject}`, sent)
     let left = limit
-    const found = readResponse(fd, (message) => message.type === netlinkType.done || --left <= 0, subject)
+    const found = readResponse(fd, (message) => !isDump || message.type === netlinkType.done || --left <= 0, subject)
     if (!found.ok) return found
     const changed = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
     if (changed && attempt < attempts && left > 0) continue
@@ -90,11 +99,10 @@ function readResponse(
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const buffer = new Uint8Array(netlinkBufferBytes)
     const length = receive(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length < 0) return toPlainSyscallFailure(`reading ${subject}`, length)
-    for (const message of splitNetlinkMessages(buffer.subarray(0, length))) {
+    for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
       if (last(message) || message.type === netlinkType.error) return { ok: true, value: all }
     }

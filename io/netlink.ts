@@ -1,3 +1,4 @@
+import { omitUndefined } from "../common/omit-undefined.ts"
 import { stringifyIp } from "ip-bigint"
 import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
 
@@ -78,7 +79,7 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
   const flags = body.getUint32(8, true)
   const mac = attributes.get(linkAttribute.address)
   const master = attributes.get(linkAttribute.master)
-  return {
+  return omitUndefined({
     index: body.getInt32(4, true),
     name: Buffer.from(name).toString("utf8").replace(/\0.*$/s, ""),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
@@ -87,8 +88,8 @@ export function decodeLink(body: DataView): NetlinkLink | undefined {
     noArp: (flags & linkFlag.noArp) !== 0,
     loopback: (flags & linkFlag.loopback) !== 0,
     hasMaster: master !== undefined,
-    ...(master?.length === 4 && { masterIndex: Buffer.from(master).readInt32LE() }),
-  }
+    masterIndex: master?.length === 4 ? Buffer.from(master).readInt32LE() : undefined,
+  })
 }
 
 /**

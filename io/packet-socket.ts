@@ -10,17 +10,27 @@ import {
   socketType,
 } from "./linux.ts"
 import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
-import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
+import {
+  syscallSuccess,
+  toSyscallFailure,
+  type SyscallFailure,
+  type SyscallResult,
+  type SystemError,
+  toSystemError,
+} from "./outcome.ts"
 import { buildFilterProgram, type FrameKind } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receive, setsockopt, transmit } from "./system-calls.ts"
 
+/** Selects the interface and the frames that a packet socket receives. */
 export interface PacketFilter {
   readonly interfaceIndex: number
   readonly frames: FrameKind
   readonly receive?: "all-multicast" | "promiscuous"
 }
+
+/** The callbacks of a packet socket. */
 export interface PacketHandlers {
   /** Called for each received frame. The bytes are valid only during the call. */
   frame(bytes: Uint8Array): void
@@ -137,9 +147,7 @@ export function openPacketSocket(
   return failed
 }
 
-type Failure = ReturnType<typeof toSyscallFailure>
-
-function attachFilter(fd: number, program: Buffer | undefined): Failure | undefined {
+function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
   if (program === undefined) return toSyscallFailure("setting the packet filter", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
@@ -149,7 +157,7 @@ function attachFilter(fd: number, program: Buffer | undefined): Failure | undefi
 }
 
 /** Enables promiscuous or all-multicast mode. The kernel counts references and releases this one on close. */
-function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): Failure | undefined {
+function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
   const request = encodeMembershipRequest(interfaceIndex, receive)
   const result = setsockopt(fd, socketLevel.packet, packetOption.addMembership, request, request.length)
@@ -169,7 +177,7 @@ const etherTypeOf = {
 } as const
 
 /** Binds the socket with a sockaddr_ll, whose protocol is in network byte order. */
-function bindTo(fd: number, interfaceIndex: number, protocol: number): Failure | undefined {
+function bindTo(fd: number, interfaceIndex: number, protocol: number): SyscallFailure | undefined {
   const address = Buffer.alloc(20)
   address.writeUInt16LE(addressFamily.packet, 0)
   address.writeUInt16BE(protocol, 2)

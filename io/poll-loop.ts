@@ -4,6 +4,7 @@ import { toSystemError } from "./outcome.ts"
 import { PollSet } from "./poll-set.ts"
 import { getEventLoopDescriptor, poll } from "./system-calls.ts"
 
+/** Cancels a timer or a subscription. */
 export type Cancel = () => void
 
 interface Entry {

@@ -24,6 +24,7 @@ import {
 import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
 import { interfaceIndex, receive, transmit } from "./system-calls.ts"
 
+/** One change to the kernel's routes or policy rules. */
 export type RoutingChange =
   /** Adds a route, and replaces any with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
@@ -38,6 +39,7 @@ export interface RouteLookupResult {
   readonly gateway?: string
 }
 
+/** Reads and changes the kernel's routes and policy rules. Changes need CAP_NET_ADMIN. */
 export interface KernelRoutingApi {
   /** Lists the routes and rules of both families that carry Troupe's routing protocol number. */
   listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseAddressBytes } from "./ip-address.ts"
-import { errno, addressFamily, ipOption, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toPlainSyscallFailure, type SystemError } from "./outcome.ts"
+import { encodeSocketAddress } from "./ip-address.ts"
+import { errno, ipOption, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
+import { syscallSuccess, type SyscallResult, toPlainSyscallFailure, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
 /** Options to set before a TCP socket connects or listens. `TcpTarget` in `supervision/environment.ts` documents them. */
@@ -27,10 +27,9 @@ const maxInterfaceNameBytes = 15
 /** Sets the options on a socket and returns the first failure. */
 export function setTcpOptions(
   fd: number,
-  { md5Password, authentication, ...rest }: TcpOptions,
+  { md5Password, authentication, device, ttl, minimumTtl }: TcpOptions,
   peer: string,
 ): SyscallResult<void> {
-  const { device, ttl, minimumTtl } = rest
   const isIpv6 = peer.includes(":")
   const [atLevel, hops, minimum] = isIpv6
     ? [socketLevel.ipv6, ipv6Option.unicastHops, ipv6Option.minimumHopCount]
@@ -73,7 +72,7 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
   return toMissingDeviceFailure(name)
 }
 
-export const toMissingDeviceFailure = (name: string): { readonly ok: false; readonly error: SystemError } => ({
+export const toMissingDeviceFailure = (name: string): SyscallFailure => ({
   ok: false,
   error: { code: "ENODEV", message: `network device "${name}" doesn't exist on this host` },
 })
@@ -99,10 +98,8 @@ export function setMd5Key(fd: number, peer: string, password: string): SyscallRe
  * Returns a function that replaces a peer's key on a listening socket. It removes the old key first, because MD5 and
  * TCP-AO exclude each other.
  */
-export function createListenerKeySetter(
-  fd: number,
-): (peer: string, key: Pick<TcpOptions, Kind>) => SyscallResult<void> {
-  const known = new Map<string, Pick<TcpOptions, Kind>>()
+export function createListenerKeySetter(fd: number): (peer: string, key: PeerKey) => SyscallResult<void> {
+  const known = new Map<string, PeerKey>()
   return (peer, { md5Password, authentication }) => {
     const before = known.get(peer) ?? {}
     known.delete(peer)
@@ -126,7 +123,7 @@ export function createListenerKeySetter(
     return syscallSuccess
   }
 }
-type Kind = "md5Password" | "authentication"
+type PeerKey = Pick<TcpOptions, "md5Password" | "authentication">
 
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
   const request = encodeAoKeyRemoval(peer, key)
@@ -209,16 +206,5 @@ export function encodeAoKeyRemoval(
   const bytes = Buffer.alloc(144)
   bytes.set(address)
   bytes.set([address.length === 16 ? 32 : 128, sendId, receiveId], 138)
-  return bytes
-}
-
-/** Encodes a sockaddr_in or sockaddr_in6. A link-local address uses the device that the socket is bound to. */
-export function encodeSocketAddress(address: string, port: number): Uint8Array | undefined {
-  const ip = parseAddressBytes(address)
-  if (ip === undefined) return undefined
-  const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
-  bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
-  bytes.writeUInt16BE(port, 2)
-  bytes.set(ip, ip.length === 4 ? 4 : 8)
   return bytes
 }

@@ -6,6 +6,7 @@ import { closeDescriptor, interfaceIndex, listen, socket } from "./system-calls.
 import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
 import { bindSocket, createListenerKeySetter, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
 
+/** The remote end and the options of an outbound TCP connection. */
 export interface TcpTarget extends TcpOptions {
   readonly address: string
   readonly port: number
@@ -14,6 +15,7 @@ export interface TcpTarget extends TcpOptions {
   readonly unnumbered?: boolean
 }
 
+/** A TCP socket whose options are set, ready to connect. */
 export interface PreparedTcp {
   /** The unconnected socket. Node owns and closes its descriptor. */
   readonly socket: net.Socket
@@ -92,6 +94,7 @@ function kernelHasAuthentication(): boolean {
   return probed.ok || probed.error.code !== "ENOPROTOOPT"
 }
 
+/** A listening TCP socket with keys and TTL security for each peer. */
 export interface TcpListener {
   readonly port: number
   readonly server: net.Server

@@ -1,4 +1,4 @@
-import { parseAddressBytes, formatAddress } from "./ip-address.ts"
+import { encodeSocketAddress, formatAddress } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
@@ -9,7 +9,14 @@ import {
   socketOption,
   socketType,
 } from "./linux.ts"
-import { syscallSuccess, toSyscallFailure, type SyscallResult, type SystemError, toSystemError } from "./outcome.ts"
+import {
+  syscallSuccess,
+  toSyscallFailure,
+  type SyscallFailure,
+  type SyscallResult,
+  type SystemError,
+  toSystemError,
+} from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
@@ -18,16 +25,22 @@ export interface UdpEndpoint {
   readonly address: string
   readonly port: number
 }
+
+/** The local address and options of a UDP socket. `supervision/environment.ts` documents the fields. */
 export interface DatagramBinding extends UdpEndpoint {
   readonly ttl: number
   readonly interface?: string
   readonly shared?: true
 }
+
+/** The destination address, TTL and interface with which a datagram arrived. */
 export interface DatagramMetadata {
   readonly to: string
   readonly ttl: number
   readonly interfaceIndex: number
 }
+
+/** The callbacks of a UDP socket. */
 export interface DatagramHandlers {
   /** Called for each received datagram. The bytes are valid only during the call. */
   datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
@@ -102,7 +115,7 @@ export class UdpSocket {
   #addressOf(to: UdpEndpoint): Uint8Array | undefined {
     const before = this.#target
     if (before?.to.address === to.address && before.to.port === to.port) return before.address
-    const address = socketAddress(to)
+    const address = encodeSocketAddress(to.address, to.port)
     if (address === undefined || versionOf(to.address) !== this.#version) return undefined
     this.#target = { to: { address: to.address, port: to.port }, address }
     return address
@@ -119,7 +132,7 @@ export class UdpSocket {
 }
 
 function openUdpSocket(loop: PollLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
-  const address = socketAddress(at)
+  const address = encodeSocketAddress(at.address, at.port)
   if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
   const version = versionOf(at.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
@@ -135,9 +148,7 @@ function openUdpSocket(loop: PollLoop, at: DatagramBinding, on: DatagramHandlers
 
 const versionOf = (address: string): Version => (address.includes(":") ? 6 : 4)
 
-type Failure = ReturnType<typeof toSyscallFailure>
-
-function setOptions(fd: number, version: Version, ttl: number): Failure | undefined {
+function setOptions(fd: number, version: Version, ttl: number): SyscallFailure | undefined {
   const common = [[socketLevel.socket, socketOption.priority, highPriority]] as const
   const own =
     version === 4
@@ -163,34 +174,23 @@ function setOptions(fd: number, version: Version, ttl: number): Failure | undefi
   return undefined
 }
 
-function share(fd: number, shared: true | undefined): Failure | undefined {
+function share(fd: number, shared: true | undefined): SyscallFailure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
   const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
   return result < 0 ? toSyscallFailure("sharing the port of a UDP socket", result) : undefined
 }
 
-function bindToDevice(fd: number, name: string | undefined): Failure | undefined {
+function bindToDevice(fd: number, name: string | undefined): SyscallFailure | undefined {
   if (name === undefined) return undefined
   const bytes = new TextEncoder().encode(`${name}\0`)
   const result = setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`binding to interface ${name}`, result) : undefined
 }
 
-function bindTo(fd: number, { address, port }: UdpEndpoint, bytes: Uint8Array): Failure | undefined {
+function bindTo(fd: number, { address, port }: UdpEndpoint, bytes: Uint8Array): SyscallFailure | undefined {
   const result = bind(fd, bytes, bytes.length)
   return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
-}
-
-/** Encodes a sockaddr_in or sockaddr_in6. A link-local address needs no scope if the socket is bound to its interface. */
-function socketAddress({ address, port }: UdpEndpoint): Uint8Array | undefined {
-  const ip = parseAddressBytes(address)
-  if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 0xffff) return undefined
-  const bytes = Buffer.alloc(ip.length === 4 ? 16 : 28)
-  bytes.writeUInt16LE(ip.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
-  bytes.writeUInt16BE(port, 2)
-  bytes.set(ip, ip.length === 4 ? 4 : 8)
-  return bytes
 }
 
 /** Offsets in `ReceiveBuffer`: socket address, iovec, control messages, msghdr, data. */

@@ -7,6 +7,8 @@ declare const brand: unique symbol
  * IPv4, as in Go.
  */
 export type Ip = string & { readonly [brand]: "Ip" }
+
+/** An IP address family. */
 export type Family = "ipv4" | "ipv6"
 
 /**

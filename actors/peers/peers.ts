@@ -60,8 +60,9 @@ interface PeersState {
   readonly paths: BfdPathStates
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
-  /** The BGPSessionStates that were last written. `writeInMs` is the delay of the scheduled write. */
+  /** The BGPSessionStates that were last written. */
   readonly written: SessionStates | undefined
+  /** The delay of the scheduled write. Undefined if none is scheduled. */
   readonly writeInMs: number | undefined
 }
 

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import {
@@ -22,7 +23,8 @@ export interface AdjRibOut {
    * UPDATE would dominate the cost.
    */
   readonly sent: Map<string, string>
-  readonly pending: Iterator<RibOutUpdate> | undefined
+  /** The UPDATEs that remain to be sent. Absent if there are none. */
+  readonly pending?: Iterator<RibOutUpdate>
   /** True while the socket's buffer is full, until the connection reports `drained`. */
   readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
@@ -32,9 +34,11 @@ export interface AdjRibOut {
   /** The time of each family's last route refresh, and whether another is scheduled. Mutated in place. */
   readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
   readonly refused: readonly RefusedRoute[]
+  /** The number of desired prefixes, including refused ones. */
   readonly wanted: number
   /** The routes that the peer will have after `pending` is sent. */
   readonly baseline?: RibBaseline
+  /** The last `baseline` that was sent completely. The next comparison examines only the changes since then. */
   readonly whole?: RibBaseline
 }
 
@@ -51,7 +55,6 @@ const updatesPerBatch = 64
 export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Family[]): AdjRibOut => ({
   context,
   sent: new Map(),
-  pending: undefined,
   isBlocked: false,
   endOfRibDue,
   refreshEndDue: [],
@@ -62,12 +65,10 @@ export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Fa
 
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
 export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
-  const { whole: before, baseline: _, ...rest } = ribOut
-  const { context, sent } = rest
-  const diff = diffRibOut(routes, sent, context, before)
-  const { refused, wanted, whole } = diff
-  const baseline = whole === undefined ? {} : { baseline: whole }
-  return { ...rest, ...baseline, pending: buildUpdates(diff, context), refused, wanted }
+  const { context, sent } = ribOut
+  const diff = diffRibOut(routes, sent, context, ribOut.whole)
+  const { refused, wanted, whole: baseline } = diff
+  return omitUndefined({ ...ribOut, whole: undefined, baseline, pending: buildUpdates(diff, context), refused, wanted })
 }
 
 /**
@@ -101,8 +102,14 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       for (const family of refreshEndDue) {
         connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
       }
-      const whole = ribOut.baseline === undefined ? {} : { whole: ribOut.baseline }
-      const done: AdjRibOut = { ...ribOut, ...whole, pending: undefined, endOfRibDue: [], refreshEndDue: [] }
+      const whole = ribOut.baseline ?? ribOut.whole
+      const done = omitUndefined<AdjRibOut>({
+        ...ribOut,
+        whole,
+        pending: undefined,
+        endOfRibDue: [],
+        refreshEndDue: [],
+      })
       return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false }
     }
     const taken = connection.write(next.value.bytes)

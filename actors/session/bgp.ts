@@ -197,8 +197,7 @@ const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
 function onImports(state: BgpState, name: string, imports: PeerImports | undefined, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || (entry.imports === undefined && imports === undefined)) return state
-  const { imports: _, ...rest } = entry
-  const peers = new Map(state.peers).set(name, omitUndefined({ ...rest, imports }))
+  const peers = new Map(state.peers).set(name, omitUndefined({ ...entry, imports }))
   return syncKernelRoutes({ ...state, peers }, context)
 }
 
@@ -329,13 +328,10 @@ const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === 
 function onSessionReport(state: BgpState, received: SessionReport, context: BgpContext): BgpState {
   const entry = state.peers.get(received.name)
   if (entry === undefined) return state
-  const { crashReason, ...known } = entry
-  const kept = received.lastError === undefined && crashReason !== undefined ? { crashReason } : {}
-  const report: SessionReport = kept.crashReason === undefined ? received : { ...received, lastError: kept.crashReason }
-  return scheduleReport(
-    { ...state, peers: new Map(state.peers).set(received.name, { ...known, ...kept, report }) },
-    context,
-  )
+  const crashReason = received.lastError === undefined ? entry.crashReason : undefined
+  const report = crashReason === undefined ? received : { ...received, lastError: crashReason }
+  const peers = new Map(state.peers).set(received.name, omitUndefined({ ...entry, crashReason, report }))
+  return scheduleReport({ ...state, peers }, context)
 }
 
 /** Publishes a report, at most once per `reportEveryMs`. */

@@ -1,4 +1,4 @@
-import { resolveCollision as collide } from "../../protocols/bgp/collision.ts"
+import { resolveCollision } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease } from "../../protocols/bgp/notification.ts"
 import {
@@ -28,7 +28,7 @@ import {
 
 /** Passes an event to the primary session, then resolves a connection collision if there is one. */
 export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>
-  resolveCollision(stepSession(state, event, context), context)
+  settleCollision(stepSession(state, event, context), context)
 
 /**
  * Handles an inbound connection. A session in Active adopts it. A connecting session runs it as a second session until
@@ -88,14 +88,14 @@ export function dispatchCollidingSessionEvent(state: PeerState, event: Event, co
   const second = stepCollidingSession(before, event, state.open.get(before.connection), context)
   if (second === undefined) return rest
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
-  return resolveCollision({ ...rest, second, opens }, context)
+  return settleCollision({ ...rest, second, opens }, context)
 }
 
-function resolveCollision(state: PeerState, context: PeerContext): PeerState {
-  const { session, second, isInbound: byPeer = false } = state
+function settleCollision(state: PeerState, context: PeerContext): PeerState {
+  const { session, second, isInbound = false } = state
   if (second === undefined || session === undefined) return state
   if (!session.isStarted) return dropSecond(state, context)
-  switch (collide(session, second.session, byPeer)) {
+  switch (resolveCollision(session, second.session, isInbound)) {
     case "both":
       return state
     case "first":

@@ -13,10 +13,12 @@ export interface InboundConnection {
 
 /** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
 const maxBufferedBytes = 8_192
+/** The time within which a session must adopt the connection. Otherwise it is closed. */
 const takenWithinMs = 5_000
 /** Time for the peer to read the NOTIFICATION before the socket is destroyed. */
 const lingerMs = 1_000
 
+/** Returns the handlers for an accepted connection. They pass it to `onOpen` and buffer its input. */
 export function receiveConnection(
   environment: Environment,
   tcp: TcpConnection,

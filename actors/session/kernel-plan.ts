@@ -21,7 +21,7 @@ export const routingRulePriority = 17_900
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** Metric of imported routes. */
-const metric = 20
+const importMetric = 20
 /** Maximum number of ECMP next hops per prefix. */
 const maxNextHops = 16
 /** The maximum number of policy routing rules. The kernel tries the rules one after another for each packet. */
@@ -63,7 +63,7 @@ export interface KernelRoutingPlan extends KernelRoutingState {
   readonly rulesLeft: number
 }
 
-export const toRouteKey = ({ table, prefix, metric: m }: KernelRoute): string => `${table} ${prefix} ${m}`
+export const toRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
 export const toRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRule): string =>
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
@@ -99,7 +99,7 @@ export function planKernelRoutes(
   const routes = new Map<string, KernelRoute>()
   for (const { table, prefix, by } of candidates.values()) {
     const best = selectBestPaths(by).map((candidate) => hops.get(candidate))
-    const route = { table, prefix, metric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
+    const route = { table, prefix, metric: importMetric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
     routes.set(toRouteKey(route), route)
   }
   return omitUndefined({ routes, ...planRules(announced), unreachable, reasons })
@@ -136,7 +136,7 @@ const covered = (texts: readonly string[]): readonly string[] =>
   )
 
 /**
- * Returns the changes that lead from `now` to `wanted`. Additions come before removals, so that there is a route at
+ * Returns the changes that lead from `current` to `wanted`. Additions come before removals, so that there is a route at
  * every moment.
  */
 export function diffKernelState(now: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {

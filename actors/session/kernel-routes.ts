@@ -190,8 +190,7 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
     }
   }
   if (pending.length > 0) return context.timers.set("more", 0, { kind: "more" })
-  const { size: routes } = installed.routes
-  const { size: rules } = installed.rules
+  const [routes, rules] = [installed.routes.size, installed.rules.size]
   if (state.changed > 0) {
     context.log.info("imported routes", { op: "import", changed: state.changed, routes, rules, failed: state.failed })
   }

@@ -118,11 +118,12 @@ async function reopen(state: ListenerState, context: Context<ListenerMessage>): 
 async function open(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
   const { environment, self } = context
   const { at } = state.config
-  const options = {
+  const hasOptions = environment.network.supportsTcpListening === true
+  const options = omitUndefined<TcpListenOptions>({
     ...at,
-    ...(environment.network.supportsTcpListening === true ? { ttl: maxTtl } : {}),
-    ...(at.address === "::" && environment.network.supportsTcpListening === true ? { onlyIpv6: true as const } : {}),
-  }
+    ttl: hasOptions ? maxTtl : undefined,
+    onlyIpv6: (hasOptions && at.address === "::") || undefined,
+  })
   const deviceIndex = deviceIndexOf(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>

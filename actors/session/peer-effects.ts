@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Effect, type Event, step } from "../../protocols/bgp/session.ts"
 import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Family } from "../../protocols/ip.ts"
@@ -101,11 +102,9 @@ function onStateChanged(
   const sinceMs = context.environment.clock.wallMs()
   const ups = state.ups + Number(effect.to === "established")
   const downs = state.downs + Number(effect.from === "established")
-  const lost = effect.from === "established" ? { lostMs: sinceMs } : {}
-  const next = withLastError(
-    { ...state, sinceMs, ups, downs, ...lost, ...extractLastNotification(effect.reason, sinceMs) },
-    effect.reason,
-  )
+  const lostMs = effect.from === "established" ? sinceMs : state.lostMs
+  const lastNotification = extractLastNotification(effect.reason, sinceMs) ?? state.lastNotification
+  const next = withLastError(omitUndefined({ ...state, sinceMs, ups, downs, lostMs, lastNotification }), effect.reason)
   if (effect.to === "established") return establish(next, context)
   if (effect.from !== "established") return next
   if (state.desired !== undefined && state.ribOut?.pending !== undefined) {
@@ -131,14 +130,13 @@ function establish(state: PeerState, context: PeerContext): PeerState {
   const local = connection?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
-  const { cause: _, ...rest } = state
   const { interfaceAddresses = [] } = connection ?? {}
   const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
   if (needsInterfaceAddress(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
   const importing = createImportState(desired.session, local, negotiated, state.rejected)
-  return advertiseRoutes({ ...rest, ribOut, ...(importing === undefined ? {} : { importing }) }, context)
+  return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
 }
 
 /** Interval for rechecking a next hop that comes from the interface. */

@@ -1,6 +1,6 @@
 import { afiSafiOf } from "../../protocols/bgp/family.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
-import { importUpdate as learn } from "../../protocols/bgp/rib-in.ts"
+import { importUpdate } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../protocols/bgp/update.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family } from "../../protocols/ip.ts"
@@ -19,7 +19,7 @@ export function importPeerUpdate(state: PeerState, update: ReceivedUpdate, conte
   if (importing === undefined || desired === undefined) return undefined
   const { rib, policy, settings, publication } = importing
   const before = rib.surplus
-  const { changed, exceeded } = learn(rib, update, policy, importing.context)
+  const { changed, exceeded } = importUpdate(rib, update, policy, importing.context)
   if (changed && !publication.due) {
     publication.due = true
     context.timers.set("publish-imports", debounceMs, { kind: "publish-imports" })

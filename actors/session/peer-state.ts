@@ -19,7 +19,6 @@ import type {
   RoutesReport,
   SessionReport,
 } from "./messages.ts"
-import type { OpenCapabilities } from "./report.ts"
 import type { CollidingSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
 import type { ConnectBackoff } from "./settings.ts"
 
@@ -102,7 +101,7 @@ export interface PeerState {
   readonly lostMs?: number
   readonly passwordChangedMs?: number
   readonly lastError?: string
-  /** The listener's error, if the peer cannot connect. */
+  /** The listener's error, if the peer cannot connect. It is reported only while the session is not established. */
   readonly listenError?: string
   /**
    * The last NOTIFICATION since the session was up, in either direction. It explains the refused connections that
@@ -114,7 +113,8 @@ export interface PeerState {
   readonly counters: MessageCounters
   readonly ups: number
   readonly downs: number
-  readonly opens: OpenCapabilities
+  /** The capabilities of the most recent OPEN messages, formatted once. */
+  readonly opens: Pick<SessionReport, "offered" | "received">
   readonly lastNotification?: LastNotification
   readonly reported?: SessionReport
 }

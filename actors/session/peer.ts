@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease, type Notification } from "../../protocols/bgp/notification.ts"
@@ -10,11 +11,11 @@ import { selectCapabilities } from "./offer.ts"
 import { bfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
-import { getConnection, type PeerConfig, type PeerContext, type PeerMessage, type PeerState } from "./peer-state.ts"
+import type { PeerConfig, PeerContext, PeerMessage, PeerState } from "./peer-state.ts"
 import { buildSessionReport } from "./report.ts"
 import { buildRoutesReport } from "./routes-report.ts"
 import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
-import { resolveBgpSession, hasSameKeys, isSameRouter, hasSameSettings } from "./settings.ts"
+import { resolveBgpSession, hasSameKeys, isSameRouter } from "./settings.ts"
 import { dispatchEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
 
 /*
@@ -80,7 +81,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "incoming":
       return onInboundConnection(state, message.incoming, context)
     case "listening":
-      return onListenerStatus(state, message.error)
+      return omitUndefined({ ...state, listenError: message.error })
     case "second-timer":
       return dispatchCollidingSessionEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
@@ -114,13 +115,9 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
   context.timers.cancel("drain")
   const before = state.isClosing ? undefined : state.desired
   const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
-  const next: PeerState = {
-    ...state,
-    desired: peer,
-    isClosing: false,
-    ...(isRekeyed && { passwordChangedMs: context.environment.clock.wallMs() }),
-  }
-  if (before !== undefined && hasSameSettings(before.session, peer.session))
+  const passwordChangedMs = isRekeyed ? context.environment.clock.wallMs() : state.passwordChangedMs
+  const next = omitUndefined<PeerState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
+  if (before !== undefined && isDeepStrictEqual(before.session, peer.session))
     return advertiseRoutes(withGracefulShutdown(next, before, context), context)
   const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
   const {
@@ -193,22 +190,11 @@ function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
   return state
 }
 
-/** Records the listener's error. It is reported only while the session is not established. */
-function onListenerStatus(state: PeerState, error: string | undefined): PeerState {
-  if (error !== undefined) return { ...state, listenError: error }
-  const { listenError: _, ...rest } = state
-  return rest
-}
-
 /** Sends the session's report to the parent if something in it has changed. */
 function report(state: PeerState, context: PeerContext): PeerState {
   const { desired, reported, config } = state
   if (desired === undefined) return state
-  const connection = getConnection(state)
-  const ends = { local: connection?.localEnd, remote: connection?.remoteEnd }
-  const waiting = state.session?.state !== "established" && state.listenError !== undefined
-  const errorFields = waiting ? { lastError: state.listenError } : {}
-  const next = buildSessionReport({ ...state, ...errorFields, desired, name: config.name, ...ends })
+  const next = buildSessionReport(state, desired)
   if (isDeepStrictEqual(next, reported)) return state
   context.send(config.parent, { kind: "session", report: next })
   return { ...state, reported: next }

@@ -57,8 +57,6 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
-export const hasSameSettings = (a: SessionSettings, b: SessionSettings): boolean => isDeepStrictEqual(a, b)
-
 export const isSameRouter = (a: SessionSettings, b: SessionSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 

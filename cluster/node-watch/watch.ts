@@ -9,6 +9,7 @@ export interface NodeWatchSchedule {
   readonly answeredMs: ReadonlyMap<string, number>
   /** The nodes that did not answer a thorough round of probes, and since when. */
   readonly silentSinceMs: ReadonlyMap<string, number>
+  /** When the last full round of probes ended. */
   readonly probedAllMs: number
   /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
   readonly responsive: ReadonlySet<string>

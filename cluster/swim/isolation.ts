@@ -13,7 +13,7 @@ export function recordInboundTraffic(context: StepContext): void {
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
   if (!Number.isFinite(silentMs) || silentMs <= silentIntervals * draft.settings.probeIntervalMs) return
-  draft.queue = draft.queue.filter(({ isAccusation: accuses }) => !accuses)
+  draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)
     if (node === undefined || !isMember(node)) continue

@@ -258,15 +258,8 @@ function broadcast(context: StepContext, key: string, message: PacketMessage, is
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
-  const accuses = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
-  draft.queue.push({
-    key,
-    bytes: encodeMessage(message),
-    transmits: 0,
-    order: ++draft.queued,
-    isLeave,
-    isAccusation: accuses,
-  })
+  const isAccusation = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
+  draft.queue.push({ key, bytes: encodeMessage(message), transmits: 0, order: ++draft.queued, isLeave, isAccusation })
   if (replaced?.isLeave) completeLeave(context, true)
 }
 

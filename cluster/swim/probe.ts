@@ -116,8 +116,8 @@ export function onProbeDeadline(context: StepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
-  const { target, incarnation, deadlineMs, nacksExpected, nacksReceived, hasTcpAck: tcpWorked } = probe
-  if (tcpWorked) {
+  const { target, incarnation, deadlineMs, nacksExpected, nacksReceived, hasTcpAck } = probe
+  if (hasTcpAck) {
     context.effects.push({ kind: "late-success", node: target })
     return endProbe(context, -1)
   }

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 import type { PacketMessage, StreamMessage } from "../../protocols/memberlist/message.ts"
 import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
@@ -195,6 +196,7 @@ export type SwimEffect =
       readonly errors: readonly string[]
     }
   | { readonly kind: "refused"; readonly reason: GossipRejection; readonly detail: string; readonly node?: string }
+  /** The node answered a probe over TCP, but not over UDP. */
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
   /** The leave message was sent. `complete` is false if the timeout expired before its last retransmission. */
@@ -242,18 +244,11 @@ export function initialSwimState(config: SwimConfig): SwimState {
 }
 
 /** Returns the members sorted by name. */
-export function listMembers(state: SwimState): Member[] {
-  return [...state.nodes.values()]
-    .map(({ name, addr, port, state: is, meta }) => {
-      const nodeMeta = decodeNodeMeta(meta)
-      return {
-        name,
-        address: formatNodeAddress(addr),
-        port,
-        state: is,
-        ...(nodeMeta === undefined ? {} : { nodeMeta }),
-      }
-    })
+export function listMembers({ nodes }: SwimState): Member[] {
+  return [...nodes.values()]
+    .map(({ name, addr, port, state, meta }) =>
+      omitUndefined<Member>({ name, address: formatNodeAddress(addr), port, state, nodeMeta: decodeNodeMeta(meta) }),
+    )
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 

@@ -1,9 +1,8 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import type { IndirectPing, Ping } from "../../protocols/memberlist/message.ts"
-import { type SwimEffect, type SwimEvent, getNodeEndpoint, swimLimits, type SwimNode } from "./state.ts"
+import { type SwimEvent, getNodeEndpoint, swimLimits, type SwimNode } from "./state.ts"
 import { takeNextSeqNo, pickRandom, sendWithGossip, setTimer, getPingSource, type StepContext } from "./step-context.ts"
 
-type EventOf<Kind extends SwimEvent["kind"]> = Extract<SwimEvent, { readonly kind: Kind }>
 type Target = Pick<SwimNode, "addr" | "port">
 
 /**
@@ -16,11 +15,14 @@ const readMs = 5
  * Checks whether a node responds now, by sending direct and indirect pings at once. Does not affect membership. `at`
  * allows pinging a node that was reaped.
  */
-export function verifyMember(context: StepContext, { id, node: name, at, timeoutMs }: EventOf<"verify">): void {
+export function verifyMember(
+  context: StepContext,
+  { id, node: name, at, timeoutMs }: Extract<SwimEvent, { kind: "verify" }>,
+): void {
   const { draft } = context
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
   if (!target || name === draft.name || draft.verifications.size >= swimLimits.verifications)
-    return reportOutcome(context, id, "unknown")
+    return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextSeqNo(context)
   draft.verifications.set(seqNo, id)
   const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
@@ -48,8 +50,7 @@ export function onVerifyAck(context: StepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
   context.draft.verifications.delete(seqNo)
-  context.effects.push({ kind: "cancel-timer", timer: `verify/${seqNo}` })
-  reportOutcome(context, id, "alive")
+  context.effects.push({ kind: "cancel-timer", timer: `verify/${seqNo}` }, { kind: "verified", id, outcome: "alive" })
   return true
 }
 
@@ -62,13 +63,5 @@ export function onVerifyTimeout(context: StepContext, seqNo: number): void {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return
   context.draft.verifications.delete(seqNo)
-  reportOutcome(context, id, "silent")
-}
-
-function reportOutcome(
-  context: StepContext,
-  id: string,
-  outcome: Extract<SwimEffect, { kind: "verified" }>["outcome"],
-): void {
-  context.effects.push({ kind: "verified", id, outcome })
+  context.effects.push({ kind: "verified", id, outcome: "silent" })
 }

@@ -16,22 +16,16 @@ import type {
 export interface WitnessConfig {
   readonly nodeName: string
   readonly store: WitnessStore
-  readonly settings?: Partial<WitnessSettings>
 }
 
-/** The timing of exchanges with the witness, in milliseconds. */
-export interface WitnessSettings {
-  /** How often this node renews its claims. */
-  readonly everyMs: number
-  /** How long a claim lasts without renewal. */
-  readonly ttlMs: number
-  /** The timeout of an exchange. A later response is ignored. */
-  readonly withinMs: number
-  /** The maximum back-off. The delay doubles with each consecutive failure. */
-  readonly maxPauseMs: number
-}
-
-const defaults: WitnessSettings = { everyMs: 1000, ttlMs: 5000, withinMs: 2000, maxPauseMs: 15_000 }
+/** How often this node renews its claims. */
+const renewEveryMs = 1000
+/** How long a claim lasts without renewal. */
+const ttlMs = 5000
+/** The timeout of an exchange. A later response is ignored. */
+const exchangeTimeoutMs = 2000
+/** The maximum back-off. The delay doubles with each consecutive failure. */
+const maxBackoffMs = 15_000
 const maxClaims = 4096
 
 export type WitnessMessage =
@@ -44,7 +38,6 @@ type Announced = Omit<Extract<WitnessCommand, { readonly kind: "announced" }>, "
 
 interface WitnessState {
   readonly config: WitnessConfig
-  readonly settings: WitnessSettings
   readonly announced: Announced
   /** The epoch of each address that this node claims. */
   readonly epochs: ReadonlyMap<string, number>
@@ -71,7 +64,6 @@ export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = 
   kind: "witness",
   start: (config) => ({
     config,
-    settings: { ...defaults, ...config.settings },
     announced: { macs: [], claim: [], watch: [] },
     epochs: new Map(),
     released: new Set(),
@@ -132,11 +124,11 @@ function exchange(state: WitnessState, context: Self): WitnessState {
 }
 
 function startExchange(state: WitnessState, context: Self): WitnessState {
-  const { config, settings, announced } = state
+  const { config, announced } = state
   const number = state.exchanges + 1
   const requests = buildRequests(state)
-  context.timers.set("due", settings.withinMs, { kind: "due" })
-  const by = { node: config.nodeName, macs: announced.macs, ttlMs: settings.ttlMs }
+  context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
+  const by = { node: config.nodeName, macs: announced.macs, ttlMs }
   const sendToSelf = (message: WitnessMessage) => context.send(context.self, message)
   config.store.exchange(by, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
@@ -149,11 +141,11 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
 /** Times out the running exchange, or starts the next one. */
 function onTimer(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight === undefined) return startExchange(state, context)
-  return onFailure(state, `no answer within ${state.settings.withinMs} ms`, context)
+  return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
 }
 
 function onResponses(state: WitnessState, answers: readonly WitnessResponse[], context: Self): WitnessState {
-  const { inFlight, settings, config } = state
+  const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
@@ -187,7 +179,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
       ownMACs: state.announced.macs,
     })
   }
-  context.timers.set("due", settings.everyMs, { kind: "due" })
+  context.timers.set("due", renewEveryMs, { kind: "due" })
   const counts = { ...state.counts, splits: state.counts.splits + fresh.length }
   const next = { ...state, epochs, released, conflicts, counts, inFlight: undefined, failuresInARow: 0, up: true }
   const published = report(next, context)
@@ -199,16 +191,16 @@ const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
 
 /** Handles a failed exchange. No address is withdrawn, and known conflicts are kept until their claims would have expired. */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
-  const { settings, config } = state
+  const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
-  const pauseMs = Math.min(settings.maxPauseMs, settings.everyMs * 2 ** (failuresInARow - 1))
+  const pauseMs = Math.min(maxBackoffMs, renewEveryMs * 2 ** (failuresInARow - 1))
   const jitter = 0.75 + context.environment.random.u32() / 2 ** 32 / 2
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
     context.log.warn("the witness is unreachable; announcements continue without it", fields)
   }
-  const isExpired = failuresInARow * settings.everyMs >= settings.ttlMs
+  const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }
   const conflicts = isExpired ? [] : state.conflicts
   return report({ ...state, inFlight: undefined, failuresInARow, up: false, conflicts, counts }, context)

@@ -17,6 +17,7 @@ export interface EchoPath {
   readonly sourcePort: number
 }
 
+/** The payload of an Echo packet. `discriminator` is that of the sending session. */
 export interface Echo {
   readonly discriminator: number
   readonly sequence: number

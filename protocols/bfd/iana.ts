@@ -28,4 +28,5 @@ const diagnosticNames: Readonly<Record<number, string>> = {
   9: "mis-connectivity defect",
 }
 
+/** Returns the name of a diagnostic code (RFC 5880 §4.1), or its number if it is unassigned. */
 export const describeDiagnostic = (code: number): string => diagnosticNames[code] ?? `diagnostic ${code}`

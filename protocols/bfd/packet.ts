@@ -43,6 +43,7 @@ export interface BfdPacket {
   readonly requiredMinEchoRxUs: number
 }
 
+/** The reasons for discarding a Control packet (RFC 5880 §6.8.6). */
 export type BfdDecodeError =
   | { readonly kind: "truncated"; readonly need: number; readonly actual: number }
   | { readonly kind: "bad-version"; readonly actual: number }

@@ -32,6 +32,7 @@ export type Event =
   | { readonly kind: "echo-received"; readonly sequence: number }
   | { readonly kind: "timer"; readonly timer: Timer }
 
+/** The timers of a session: transmission and detection, for Control and for Echo packets. */
 export type Timer = "transmit" | "detect" | "echo" | "echo-detect"
 
 /** An action that the caller of `step` must perform. */
@@ -83,7 +84,10 @@ export function step(session: Session, event: Event, random: number): Step {
         : [session, []]
     case "disable":
       if (session.state === "admin-down") return [session, []]
-      return and(changeState(session, "admin-down", bfdDiagnostics.administrativelyDown, random), cancel("detect"))
+      return chain(changeState(session, "admin-down", bfdDiagnostics.administrativelyDown, random), (next) => [
+        next,
+        [cancel("detect")],
+      ])
     case "settings":
       return changeSettings(session, event.settings, random)
     case "received":
@@ -293,7 +297,6 @@ export const computeAdminDownLingerMs = (session: Session): number =>
   (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 
 const cancel = (timer: Timer): Effect => ({ kind: "cancel-timer", timer })
-const and = ([session, effects]: Step, ...more: readonly Effect[]): Step => [session, [...effects, ...more]]
 
 function chain(first: Step, ...rest: readonly ((session: Session) => Step)[]): Step {
   let [session, effects] = first

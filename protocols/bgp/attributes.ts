@@ -18,8 +18,10 @@ import {
   type MpReach,
   type MpUnreach,
 } from "./mp-nlri.ts"
+import { asTrans } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
+/** The value of the ORIGIN attribute (RFC 4271 §5.1.1). */
 export type Origin = "igp" | "egp" | "incomplete"
 
 /** The path attributes of an UPDATE (RFC 4271 §5). */
@@ -100,21 +102,21 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     flags: TRANSITIVE,
     malformed: "withdraw",
     encode: ipToBytes,
-    decode: (bytes) => ipv4From(bytes),
+    decode: ipv4From,
   },
   multiExitDisc: {
     code: 4,
     flags: OPTIONAL,
     malformed: "withdraw",
     encode: encodeUint32,
-    decode: (bytes) => u32From(bytes),
+    decode: u32From,
   },
   localPref: {
     code: 5,
     flags: TRANSITIVE,
     malformed: "withdraw",
     encode: encodeUint32,
-    decode: (bytes) => u32From(bytes),
+    decode: u32From,
   },
   atomicAggregate: {
     code: 6,
@@ -128,7 +130,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     flags: OPTIONAL | TRANSITIVE,
     malformed: "discard",
     encode: ({ asn, identifier }, { fourOctet }) =>
-      concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? 23456 : asn), ipToBytes(identifier)]),
+      concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? asTrans : asn), ipToBytes(identifier)]),
     decode(bytes, { fourOctet }) {
       const width = fourOctet ? 4 : 2
       if (bytes.length !== width + 4) return wrongLength(width + 4, bytes)
@@ -155,7 +157,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     malformed: "reset",
     isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
-    decode: (bytes) => decodeMpReach(bytes),
+    decode: decodeMpReach,
   },
   mpUnreach: {
     code: 15,
@@ -163,21 +165,21 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     malformed: "reset",
     isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
-    decode: (bytes) => decodeMpUnreach(bytes),
+    decode: decodeMpUnreach,
   },
   extendedCommunities: {
     code: 16,
     flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
     encode: encodeExtendedCommunities,
-    decode: (bytes) => decodeExtendedCommunities(bytes),
+    decode: decodeExtendedCommunities,
   },
   largeCommunities: {
     code: 32,
     flags: OPTIONAL | TRANSITIVE,
     malformed: "withdraw",
     encode: encodeLargeCommunities,
-    decode: (bytes) => decodeLargeCommunities(bytes),
+    decode: decodeLargeCommunities,
   },
   as4Path: {
     code: 17,
@@ -193,8 +195,9 @@ const origins: readonly Origin[] = ["igp", "egp", "incomplete"]
 const wrongLength = (need: number, bytes: Uint8Array): { ok: false; error: string } =>
   err(`length ${bytes.length}, want ${need}`)
 
-const u32From = (bytes: Uint8Array): Result<number, string> =>
-  bytes.length === 4 ? ok(toDataView(bytes).getUint32(0)) : wrongLength(4, bytes)
+function u32From(bytes: Uint8Array): Result<number, string> {
+  return bytes.length === 4 ? ok(toDataView(bytes).getUint32(0)) : wrongLength(4, bytes)
+}
 
 function ipv4From(bytes: Uint8Array): Result<Ip, string> {
   const ip = bytes.length === 4 ? ipFromBytes(bytes) : undefined

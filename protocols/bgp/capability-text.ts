@@ -1,19 +1,6 @@
-import type { Capability } from "./capability.ts"
+import { type Capability, getCapabilityCode } from "./capability.ts"
 import { type AfiSafi, toFamily } from "./family.ts"
-import { afi, capabilityCode, capabilityNames } from "./iana.ts"
-
-const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = {
-  multiprotocol: capabilityCode.multiprotocol,
-  "route-refresh": capabilityCode.routeRefresh,
-  "extended-next-hop": capabilityCode.extendedNextHop,
-  "extended-message": capabilityCode.extendedMessage,
-  "graceful-restart": capabilityCode.gracefulRestart,
-  "four-octet-as": capabilityCode.fourOctetAs,
-  "enhanced-route-refresh": capabilityCode.enhancedRouteRefresh,
-}
-
-export const getCapabilityCode = (capability: Capability): number =>
-  capability.kind === "unknown" ? capability.code : codes[capability.kind]
+import { afi, capabilityNames } from "./iana.ts"
 
 /**
  * Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or

@@ -34,41 +34,44 @@ const restartFlag = 0x8000
 const notificationFlag = 0x4000
 const forwardingFlag = 0x80
 
-export function encodeCapability(capability: Capability): Uint8Array {
-  const [code, value] = capabilityParts(capability)
-  return concatBytes([Uint8Array.of(code, value.length), value])
+const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = {
+  multiprotocol: capabilityCode.multiprotocol,
+  "route-refresh": capabilityCode.routeRefresh,
+  "extended-next-hop": capabilityCode.extendedNextHop,
+  "extended-message": capabilityCode.extendedMessage,
+  "graceful-restart": capabilityCode.gracefulRestart,
+  "four-octet-as": capabilityCode.fourOctetAs,
+  "enhanced-route-refresh": capabilityCode.enhancedRouteRefresh,
 }
 
-function capabilityParts(capability: Capability): [code: number, value: Uint8Array] {
+/** Returns the code that IANA has assigned to a capability. */
+export const getCapabilityCode = (capability: Capability): number =>
+  capability.kind === "unknown" ? capability.code : codes[capability.kind]
+
+/** Encodes a capability as code, length and value (RFC 5492 §4). */
+export function encodeCapability(capability: Capability): Uint8Array {
+  const value = encodeValue(capability)
+  return concatBytes([Uint8Array.of(getCapabilityCode(capability), value.length), value])
+}
+
+function encodeValue(capability: Capability): Uint8Array {
   switch (capability.kind) {
     case "multiprotocol":
-      return [
-        capabilityCode.multiprotocol,
-        concatBytes([encodeUint16(capability.afi), Uint8Array.of(0, capability.safi)]),
-      ]
-    case "route-refresh":
-      return [capabilityCode.routeRefresh, new Uint8Array(0)]
+      return concatBytes([encodeUint16(capability.afi), Uint8Array.of(0, capability.safi)])
     case "extended-next-hop":
-      return [
-        capabilityCode.extendedNextHop,
-        concatBytes(
-          capability.encodings.flatMap(({ afi, safi, nextHopAfi }) => [
-            encodeUint16(afi),
-            encodeUint16(safi),
-            encodeUint16(nextHopAfi),
-          ]),
-        ),
-      ]
-    case "extended-message":
-      return [capabilityCode.extendedMessage, new Uint8Array(0)]
+      return concatBytes(
+        capability.encodings.flatMap(({ afi, safi, nextHopAfi }) => [afi, safi, nextHopAfi].map(encodeUint16)),
+      )
     case "graceful-restart":
-      return [capabilityCode.gracefulRestart, restartBytes(capability)]
+      return restartBytes(capability)
     case "four-octet-as":
-      return [capabilityCode.fourOctetAs, encodeUint32(capability.asn)]
-    case "enhanced-route-refresh":
-      return [capabilityCode.enhancedRouteRefresh, new Uint8Array(0)]
+      return encodeUint32(capability.asn)
     case "unknown":
-      return [capability.code, capability.value]
+      return capability.value
+    case "route-refresh":
+    case "enhanced-route-refresh":
+    case "extended-message":
+      return new Uint8Array(0)
   }
 }
 

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
@@ -33,11 +34,13 @@ export function parseCommunities(texts: readonly string[]): Result<Communities, 
     } else if (parts.length === 3 && Math.max(a, b, c) <= 0xffff_ffff) large.set(text, [a, b, c])
     else return unknown(text)
   }
-  return ok({
-    ...(classic.size === 0 ? {} : { communities: sortCommunities([...classic]) }),
-    ...(extended.size === 0 ? {} : { extendedCommunities: [...extended].sort() }),
-    ...(large.size === 0 ? {} : { largeCommunities: sortLargeCommunities([...large.values()]) }),
-  })
+  return ok(
+    omitUndefined<Communities>({
+      communities: classic.size === 0 ? undefined : sortCommunities([...classic]),
+      extendedCommunities: extended.size === 0 ? undefined : [...extended].sort(),
+      largeCommunities: large.size === 0 ? undefined : sortLargeCommunities([...large.values()]),
+    }),
+  )
 }
 
 const unknown = (text: string): { ok: false; error: string } =>
@@ -60,12 +63,10 @@ export const sortCommunities = (numbers: readonly number[]): readonly number[] =
 export const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
   [...communities].sort((a, b) => a[0] - b[0] || a[1] - b[1] || a[2] - b[2])
 
-const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
 export const encodeExtendedCommunities = (communities: readonly string[]): Uint8Array =>
-  concatBytes(
-    communities.map((text) => Uint8Array.from({ length: 8 }, (_, i) => parseInt(text.slice(i * 2, i * 2 + 2), 16))),
-  )
+  concatBytes(communities.map((text) => Buffer.from(text, "hex")))
 
 /** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
 export function decodeExtendedCommunities(bytes: Uint8Array): Result<readonly string[], string> {

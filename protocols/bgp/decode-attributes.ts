@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
   type AttributeContext,
@@ -12,7 +12,7 @@ import {
   type UnknownAttribute,
 } from "./attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { toDataView } from "./writer.ts"
 
 /** An error that does not reset the session (RFC 7606 §2): attribute discard or treat-as-withdraw. */
@@ -82,8 +82,8 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
       errors.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
     }
   }
-  const attributes = { ...found, ...(unknown.length > 0 ? { unknown } : {}) } as PathAttributes
-  return ok({ attributes: joinAsPaths(attributes, context), errors })
+  if (unknown.length > 0) found["unknown"] = unknown
+  return ok({ attributes: joinAsPaths(found, context), errors })
 }
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
@@ -120,26 +120,22 @@ function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: 
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const malformedList = (reason: string): { ok: false; error: ProtocolError } =>
-  err(createProtocolError(errorCode.update, updateSubcode.malformedAttributeList, reason))
+const malformedList = (reason: string): ProtocolFailure =>
+  toProtocolFailure(errorCode.update, updateSubcode.malformedAttributeList, reason)
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
-const malformed = (raw: Raw, reason: string): { ok: false; error: ProtocolError } =>
-  err(
-    createProtocolError(
-      errorCode.update,
-      updateSubcode.optionalAttribute,
-      `attribute ${raw.code}: ${reason}`,
-      raw.whole.slice(),
-    ),
+const malformed = (raw: Raw, reason: string): ProtocolFailure =>
+  toProtocolFailure(
+    errorCode.update,
+    updateSubcode.optionalAttribute,
+    `attribute ${raw.code}: ${reason}`,
+    raw.whole.slice(),
   )
 
-const unrecognized = (raw: Raw): { ok: false; error: ProtocolError } =>
-  err(
-    createProtocolError(
-      errorCode.update,
-      updateSubcode.unrecognizedWellKnown,
-      `well-known attribute ${raw.code} is unknown`,
-      raw.whole.slice(),
-    ),
+const unrecognized = (raw: Raw): ProtocolFailure =>
+  toProtocolFailure(
+    errorCode.update,
+    updateSubcode.unrecognizedWellKnown,
+    `well-known attribute ${raw.code} is unknown`,
+    raw.whole.slice(),
   )

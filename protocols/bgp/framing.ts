@@ -1,5 +1,6 @@
 import type { ProtocolError } from "./notification.ts"
 import { checkHeader, headerLength } from "./packet.ts"
+import { concatBytes } from "./writer.ts"
 
 export interface FramingResult {
   /** The complete messages, including their headers. They share memory with the input. */
@@ -14,7 +15,7 @@ export interface FramingResult {
  * Splits a byte stream into messages (RFC 4271 §4.1, §6.1). An invalid header is rejected as soon as its 19 octets have arrived.
  */
 export function takeFrames(rest: Uint8Array, chunk: Uint8Array): FramingResult {
-  const bytes = rest.length === 0 ? chunk : joined(rest, chunk)
+  const bytes = rest.length === 0 ? chunk : concatBytes([rest, chunk])
   const messages: Uint8Array[] = []
   let at = 0
   while (bytes.length - at >= headerLength) {
@@ -58,11 +59,4 @@ export class FrameReader {
     this.#waiting.set(chunk, this.#length)
     this.#length = length
   }
-}
-
-function joined(rest: Uint8Array, chunk: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(rest.length + chunk.length)
-  bytes.set(rest)
-  bytes.set(chunk, rest.length)
-  return bytes
 }

@@ -1,5 +1,6 @@
 /** Numbers assigned by IANA: https://www.iana.org/assignments/bgp-parameters and .../capability-codes. */
 
+/** The type codes in the message header (RFC 4271 §4.1, RFC 2918 §3). */
 export const messageType = { open: 1, update: 2, notification: 3, keepalive: 4, routeRefresh: 5 } as const
 
 export const afi = { ipv4: 1, ipv6: 2 } as const
@@ -72,7 +73,6 @@ export const ceaseSubcode = {
   connectionRejected: 5,
   otherConfigurationChange: 6,
   collision: 7,
-  outOfResources: 8,
   hardReset: 9,
   bfdDown: 10,
 } as const

@@ -1,8 +1,9 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Family, Ip } from "../ip.ts"
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { toFamily } from "./family.ts"
 import { afi, errorCode, openSubcode } from "./iana.ts"
-import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import {
   getOpenAsn,
   findCapability,
@@ -89,17 +90,16 @@ function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<Negotia
   const encodings = findCapability(open, "extended-next-hop")?.encodings ?? []
   const enhanced = findCapability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
   const { gracefulRestart } = offer
-  return {
+  return omitUndefined({
     families: offer.families.filter((family) => remote.has(family)),
     extendedNextHop:
       offer.extendedNextHop === true &&
       encodings.some((one) => toFamily(one) === "ipv4" && one.nextHopAfi === afi.ipv6),
     extendedMessage: offer.extendedMessage === true && findCapability(open, "extended-message") !== undefined,
     routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? enhanced : "no",
-    ...(gracefulRestart === undefined || restart === undefined
-      ? {}
-      : { gracefulRestart: { seconds: gracefulRestart.seconds, notifications: restart.notifications } }),
-  }
+    gracefulRestart: gracefulRestart &&
+      restart && { seconds: gracefulRestart.seconds, notifications: restart.notifications },
+  })
 }
 
 type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
@@ -122,5 +122,5 @@ function wantedText({ myASN, peerASN }: LocalParameters): string {
   return String(peerASN)
 }
 
-const refused = (subcode: number, reason: string, data?: Uint8Array): { ok: false; error: ProtocolError } =>
-  err(createProtocolError(errorCode.open, subcode, reason, data))
+const refused = (subcode: number, reason: string, data?: Uint8Array): ProtocolFailure =>
+  toProtocolFailure(errorCode.open, subcode, reason, data)

@@ -1,8 +1,8 @@
 import { type Family, type Ip, ipFromBytes } from "../ip.ts"
 import { getAddressBits, type Prefix } from "../prefix.ts"
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
 export const getNlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
@@ -123,5 +123,5 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const invalid = (reason: string): { ok: false; error: ProtocolError } =>
-  err(createProtocolError(errorCode.update, updateSubcode.invalidNetworkField, reason))
+const invalid = (reason: string): ProtocolFailure =>
+  toProtocolFailure(errorCode.update, updateSubcode.invalidNetworkField, reason)

@@ -1,3 +1,4 @@
+import { err } from "../../common/result.ts"
 import { ceaseSubcode, errorCode, notificationNames } from "./iana.ts"
 
 /** A NOTIFICATION message (RFC 4271 §4.5). */
@@ -16,8 +17,11 @@ export interface ProtocolError {
   readonly reasons: string
 }
 
+export type ProtocolFailure = { readonly ok: false; readonly error: ProtocolError }
+
 const nothing = new Uint8Array(0)
 
+/** Builds a NOTIFICATION. `iana.ts` has the codes and subcodes. */
 export const createNotification = (code: number, subcode: number, data: Uint8Array = nothing): Notification => ({
   kind: "notification",
   code,
@@ -25,17 +29,13 @@ export const createNotification = (code: number, subcode: number, data: Uint8Arr
   data,
 })
 
-export const createProtocolError = (
+/** Returns a failed result with the NOTIFICATION to send and a description. */
+export const toProtocolFailure = (
   code: number,
   subcode: number,
   reasons: string,
   data: Uint8Array = nothing,
-): ProtocolError => ({
-  code,
-  subcode,
-  data,
-  reasons,
-})
+): ProtocolFailure => err({ code, subcode, data, reasons })
 
 /** The maximum length of a shutdown communication, in octets of UTF-8 (RFC 9003 §2). */
 const communicationLimit = 255

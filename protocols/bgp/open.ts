@@ -1,9 +1,9 @@
 import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
-import { afiSafiOf, bgpFamilies as allFamilies } from "./family.ts"
+import { afiSafiOf, bgpFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
-import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** An OPEN message (RFC 4271 §4.2). */
@@ -41,7 +41,7 @@ export interface OfferedGracefulRestart {
 }
 
 /** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
-export const defaultCapabilityOffer: CapabilityOffer = { families: allFamilies }
+export const defaultCapabilityOffer: CapabilityOffer = { families: bgpFamilies }
 
 export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = defaultCapabilityOffer): Open {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
@@ -62,6 +62,8 @@ export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offe
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
 export const getOpenAsn = (open: Open): number => fourOctetAs(open) ?? open.myAs
+
+/** Returns true if the OPEN has the capability for 4-octet AS numbers (RFC 6793). */
 export const supportsFourOctetAs = (open: Open): boolean => fourOctetAs(open) !== undefined
 
 const fourOctetAs = (open: Open): number | undefined => findCapability(open, "four-octet-as")?.asn
@@ -98,21 +100,19 @@ const capabilitiesParameter = 2
 
 /** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
 export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
-  if (body.length < 10) return err(badLength(body.length + 19))
+  if (body.length < 10) return badLength(body.length + 19)
   const view = toDataView(body)
   const version = view.getUint8(0)
   if (version !== 4) {
-    return err(
-      createProtocolError(
-        errorCode.open,
-        openSubcode.unsupportedVersion,
-        `BGP version ${version}, want 4`,
-        encodeUint16(4),
-      ),
+    return toProtocolFailure(
+      errorCode.open,
+      openSubcode.unsupportedVersion,
+      `BGP version ${version}, want 4`,
+      encodeUint16(4),
     )
   }
   const identifier = ipFromBytes(body.subarray(5, 9))
-  if (identifier === undefined) return err(badLength(body.length + 19))
+  if (identifier === undefined) return badLength(body.length + 19)
   const capabilities = decodeParameters(body)
   if (!capabilities.ok) return capabilities
   return ok({
@@ -125,8 +125,8 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
   })
 }
 
-const badLength = (length: number): ProtocolError =>
-  createProtocolError(
+const badLength = (length: number): ProtocolFailure =>
+  toProtocolFailure(
     errorCode.header,
     headerSubcode.badLength,
     `OPEN has the invalid length ${length}`,
@@ -153,7 +153,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
     if (value.length < length) return malformed(`optional parameter ${type} runs past the end`)
     if (type !== capabilitiesParameter) {
       const reason = `unknown optional parameter ${type}`
-      return err(createProtocolError(errorCode.open, openSubcode.unsupportedParameter, reason))
+      return toProtocolFailure(errorCode.open, openSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return malformed(problem)
@@ -163,8 +163,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
 }
 
 /** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
-const malformed = (reason: string): { ok: false; error: ProtocolError } =>
-  err(createProtocolError(errorCode.open, 0, reason))
+const malformed = (reason: string): ProtocolFailure => toProtocolFailure(errorCode.open, 0, reason)
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0

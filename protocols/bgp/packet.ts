@@ -1,7 +1,7 @@
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { type AttributeContext } from "./attributes.ts"
 import { errorCode, headerSubcode, messageType } from "./iana.ts"
-import { type ProtocolError, createProtocolError, type Notification } from "./notification.ts"
+import { type ProtocolError, type ProtocolFailure, toProtocolFailure, type Notification } from "./notification.ts"
 import { decodeOpenBody, encodeOpenBody, type Open } from "./open.ts"
 import { decodeUpdateBody, encodeUpdateBody, type ReceivedUpdate, type Update } from "./update.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
@@ -30,6 +30,7 @@ export type Message = Open | Update | Notification | Keepalive | RouteRefresh
 /** An incoming BGP message. An UPDATE can carry recoverable errors. */
 export type ReceivedMessage = Open | ReceivedUpdate | Notification | Keepalive | RouteRefresh
 
+/** The length of the message header in octets (RFC 4271 §4.1). */
 export const headerLength = 19
 /** The maximum message length in octets (RFC 4271 §4.1). */
 export const maxMessageLength = 4096
@@ -96,13 +97,11 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
     case messageType.routeRefresh:
       // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
-        return err(
-          createProtocolError(
-            errorCode.routeRefresh,
-            1,
-            `ROUTE-REFRESH has the invalid length ${bytes.length}`,
-            bytes.slice(),
-          ),
+        return toProtocolFailure(
+          errorCode.routeRefresh,
+          1,
+          `ROUTE-REFRESH has the invalid length ${bytes.length}`,
+          bytes.slice(),
         )
       return ok({
         kind: "route-refresh",
@@ -111,13 +110,11 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
         safi: body[3] ?? 0,
       })
     default:
-      return err(
-        createProtocolError(
-          errorCode.header,
-          headerSubcode.badType,
-          `unknown message type ${type}`,
-          Uint8Array.of(type),
-        ),
+      return toProtocolFailure(
+        errorCode.header,
+        headerSubcode.badType,
+        `unknown message type ${type}`,
+        Uint8Array.of(type),
       )
   }
 }
@@ -130,7 +127,7 @@ export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   if (bytes.length < headerLength) return badLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
-      return err(createProtocolError(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones"))
+      return toProtocolFailure(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones")
   }
   const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]
@@ -139,12 +136,5 @@ export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   return length < headerLength || length > limit ? badLength(length) : ok(length)
 }
 
-const badLength = (length: number): { ok: false; error: ProtocolError } =>
-  err(
-    createProtocolError(
-      errorCode.header,
-      headerSubcode.badLength,
-      `invalid message length ${length}`,
-      encodeUint16(length),
-    ),
-  )
+const badLength = (length: number): ProtocolFailure =>
+  toProtocolFailure(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, encodeUint16(length))

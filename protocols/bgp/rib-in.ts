@@ -32,6 +32,8 @@ export interface ReceivedRoute {
 export const importRejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
 /** The reason why a received route was not imported. */
 export type ImportRejection = (typeof importRejections)[number]
+
+/** The number of rejected routes, by reason. */
 export type RejectionCounts = Record<ImportRejection, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
@@ -60,6 +62,7 @@ export interface ImportResult {
   readonly exceeded?: Family
 }
 
+/** Creates counters that are all zero. */
 export const emptyRejectionCounts = (): RejectionCounts => ({
   malformed: 0,
   filtered: 0,
@@ -70,6 +73,7 @@ export const emptyRejectionCounts = (): RejectionCounts => ({
   maximum: 0,
 })
 
+/** Creates an empty Adj-RIB-In. Pass `rejected` to continue the counts of an earlier session. */
 export const emptyRibIn = (rejected: RejectionCounts = emptyRejectionCounts()): RibIn => ({
   routes: new Map(),
   rejected,

@@ -1,3 +1,4 @@
+import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Family, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
@@ -116,9 +117,8 @@ function differenceFrom(
     if (key !== undefined) touched.set(prefix, key)
   }
   const part = differenceOfAll(change.added, touched, context)
-  const { whole, ...rest } = part
   const total = wanted - touched.size + part.wanted
-  return { ...rest, wanted: total, ...(whole === undefined ? {} : { whole: { groups, wanted: total } }) }
+  return omitUndefined({ ...part, wanted: total, whole: part.whole && { groups, wanted: total } })
 }
 
 function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): RibDiff {
@@ -142,7 +142,7 @@ function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, conte
   const refused = [...omitted].flatMap(([prefix, { reasons }]) => (reasons === undefined ? [] : { prefix, reasons }))
   const count = wanted.size - omitted.size + refused.length
   const once = wanted.size === countOf(groups)
-  return {
+  return omitUndefined({
     announce: byKeyed
       .values()
       .flatMap((families) => families.values())
@@ -151,8 +151,8 @@ function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, conte
     withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
-    ...(once && refused.length === 0 ? { whole: { groups, wanted: count } } : {}),
-  }
+    whole: once && refused.length === 0 ? { groups, wanted: count } : undefined,
+  })
 }
 
 /** The reason for not advertising a route. It is absent if the family is not enabled for this peer. */
@@ -281,8 +281,8 @@ function groupFor(route: Keyed, family: Family, context: RibOutContext): Group |
     return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
-  const mp = { family, nextHop, ...(linkLocal === undefined ? {} : { linkLocal }) }
-  return { key: route.key, attributes, ...(classic ? {} : { mp }), prefixes: [] }
+  const mp = classic ? undefined : omitUndefined<NonNullable<Group["mp"]>>({ family, nextHop, linkLocal })
+  return omitUndefined<Group>({ key: route.key, attributes, mp, prefixes: [] })
 }
 
 /**
@@ -297,14 +297,14 @@ function attributesOf(
   const internal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)
   const path = [{ type: "sequence", asns }] as const
-  return {
+  return omitUndefined({
     origin: "igp",
     asPath: internal ? [] : path,
-    ...(med === undefined ? {} : { multiExitDisc: med }),
-    ...(internal ? { localPref } : {}),
+    multiExitDisc: med,
+    localPref: internal ? localPref : undefined,
     ...communities,
-    ...(!internal && !fourOctet && myASN > 0xffff ? { as4Path: path } : {}),
-  }
+    as4Path: !internal && !fourOctet && myASN > 0xffff ? path : undefined,
+  })
 }
 
 /** The maximum number of AS path prepends. One segment holds 255 AS numbers (RFC 4271 §4.3), and one is our own. */

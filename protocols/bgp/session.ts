@@ -24,6 +24,7 @@ import type { SessionDownReason } from "./down-reason.ts"
  * `tcp-opened`. A second connection to the same peer is a second session, until `collision.ts` decides which one stays.
  */
 
+/** The states of the BGP finite state machine (RFC 4271 §8.2.2). */
 export type State = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
 
 /** The settings of one BGP session. */
@@ -46,6 +47,7 @@ export interface SessionConfig {
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
 }
 
+/** The capabilities to advertise. The state machine sets the Restart State bit itself. */
 export type SessionCapabilityOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
@@ -91,12 +93,13 @@ export type Event =
   | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function offerOf({ config, wasEstablished: known }: Session): CapabilityOffer {
+function offerOf({ config, wasEstablished }: Session): CapabilityOffer {
   const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
-  return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !known } }
+  return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
 
+/** The timers of a session. `stable` resets the reconnect backoff. */
 export type Timer = "retry" | "hold" | "keepalive" | "stable"
 
 /** An action that the caller of `step` must perform. */
@@ -360,7 +363,7 @@ const restartTimers = (session: Session, random: number): readonly Effect[] => [
   ...restartKeepalive(session, random),
 ]
 
-const wasKnown = ({ wasEstablished: known, state }: Session): boolean => known || state === "established"
+const wasKnown = ({ wasEstablished, state }: Session): boolean => wasEstablished || state === "established"
 
 /**
  * Returns true if a Cease must be a Hard Reset for the peer to remove our routes (RFC 8538 §3, §4). A configuration
@@ -380,8 +383,8 @@ function notifyAndClose(session: Session, message: Notification, reasons: string
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
 function closeAndRetry(session: Session, state: State, reason: SessionDownReason, random: number): Step {
-  const { config, isStarted: started, failures } = session
-  const next: Session = { config, isStarted: started, failures: failures + 1, state, wasEstablished: wasKnown(session) }
+  const { config, isStarted, failures } = session
+  const next: Session = { config, isStarted, failures: failures + 1, state, wasEstablished: wasKnown(session) }
   return [
     next,
     [

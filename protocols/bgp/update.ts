@@ -1,11 +1,11 @@
 import type { Family } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
-import { err, ok, type Result } from "../../common/result.ts"
+import { ok, type Result } from "../../common/result.ts"
 import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type AttributeError, decodeAttributes } from "./decode-attributes.ts"
 import { errorCode, updateSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
-import { type ProtocolError, createProtocolError } from "./notification.ts"
+import { type ProtocolError, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /**
@@ -61,8 +61,10 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   const fields = splitBody(body)
   if (fields === undefined) {
     // Without these lengths the NLRI cannot be located, so the session must be reset (RFC 7606 §3 (b), §5.3).
-    return err(
-      createProtocolError(errorCode.update, updateSubcode.malformedAttributeList, "field lengths run past the message"),
+    return toProtocolFailure(
+      errorCode.update,
+      updateSubcode.malformedAttributeList,
+      "field lengths run past the message",
     )
   }
   const withdrawn = decodeNlri(fields.withdrawn, "ipv4")

@@ -81,12 +81,13 @@ export const formatNeighbourId = (at: string, vrf: string | undefined): string =
 export const listNeighbourFamilies = ({
   at,
   unnumbered,
-  hasBothFamilies: bothFamilies,
+  hasBothFamilies,
 }: Omit<FrrNeighborConfig, "routes">): readonly Family[] => {
   const ip = parseIp(at)
-  return unnumbered || bothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]
+  return unnumbered || hasBothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]
 }
 
+/** Returns the address family of a prefix in CIDR notation. */
 export const getPrefixFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
 
 /** Sorts by a string key in code unit order, to match MetalLB's output. */

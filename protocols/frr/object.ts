@@ -84,21 +84,24 @@ const keyWithin =
 
 function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbour
-  return {
-    ...(unnumbered ? { interface: at } : { address: at }),
-    ...(typeof asn === "number" ? { asn } : { dynamicASN: asn }),
+  return omitUndefined({
+    interface: unnumbered ? at : undefined,
+    address: unnumbered ? undefined : at,
+    asn: typeof asn === "number" ? asn : undefined,
+    dynamicASN: typeof asn === "number" ? undefined : asn,
     port,
-    ...(password !== undefined && { password }),
-    ...(passwordSecret !== undefined && { passwordSecret }),
-    ...(timers && { holdTime: goDuration(timers.holdMs), keepaliveTime: goDuration(timers.keepaliveMs) }),
-    ...(connectSeconds !== undefined && { connectTime: goDuration(connectSeconds * 1000) }),
-    ...(neighbour.multihop && { ebgpMultiHop: true }),
-    ...(bfdProfile !== undefined && { bfdProfile }),
-    ...(neighbour.gracefulRestart && { enableGracefulRestart: true }),
-    ...(neighbour.disableMP && { disableMP: true }),
-    ...(neighbour.hasBothFamilies && { dualStackAddressFamily: true }),
-    ...(routes.length > 0 && { toAdvertise: toAdvertise(routes) }),
-  }
+    password,
+    passwordSecret,
+    holdTime: timers && goDuration(timers.holdMs),
+    keepaliveTime: timers && goDuration(timers.keepaliveMs),
+    connectTime: connectSeconds === undefined ? undefined : goDuration(connectSeconds * 1000),
+    ebgpMultiHop: neighbour.multihop || undefined,
+    bfdProfile,
+    enableGracefulRestart: neighbour.gracefulRestart || undefined,
+    disableMP: neighbour.disableMP || undefined,
+    dualStackAddressFamily: neighbour.hasBothFamilies || undefined,
+    toAdvertise: routes.length > 0 ? toAdvertise(routes) : undefined,
+  })
 }
 
 function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourSpec["toAdvertise"]> {

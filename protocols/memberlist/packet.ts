@@ -23,7 +23,7 @@ export interface PacketEncodingOptions {
   readonly label: Uint8Array
   readonly compress: boolean
   readonly checksum: boolean
-  readonly sealing?: EncryptionParameters
+  readonly sealing?: EncryptionParameters | undefined
 }
 
 /** The label and keys with which received packets are checked. */

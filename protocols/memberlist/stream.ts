@@ -30,8 +30,7 @@ export type StreamDirection = "request" | "reply"
 export interface StreamEncodingOptions {
   readonly direction: StreamDirection
   readonly label: Uint8Array
-  readonly compress: boolean
-  readonly sealing?: EncryptionParameters
+  readonly sealing?: EncryptionParameters | undefined
 }
 
 export type StreamDecodeError =
@@ -44,9 +43,6 @@ export type StreamDecodeError =
   /** The message arrived in so many small chunks that parsing it again for each would be too expensive. */
   | { readonly kind: "too-many-pieces" }
 
-export const encodeStream = (message: StreamMessage, wrapping: StreamEncodingOptions): Uint8Array =>
-  encryptAndLabelStream(encodeAndCompressStream(message, wrapping.compress), wrapping)
-
 /** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
 export function encodeAndCompressStream(message: StreamMessage, compress: boolean): Uint8Array {
   const plain = encodeStreamMessage(message)
@@ -54,10 +50,7 @@ export function encodeAndCompressStream(message: StreamMessage, compress: boolea
 }
 
 /** Encrypts and labels the result of `encodeAndCompressStream`, as `wrapping` selects. */
-export function encryptAndLabelStream(
-  packed: Uint8Array,
-  wrapping: Omit<StreamEncodingOptions, "compress">,
-): Uint8Array {
+export function encryptAndLabelStream(packed: Uint8Array, wrapping: StreamEncodingOptions): Uint8Array {
   const { direction, label, sealing } = wrapping
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
   if (!sealing) return Buffer.concat([header, packed])
@@ -97,6 +90,7 @@ const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
  * chunk; real nodes cause a factor of at most two.
  */
 const maxReparseFactor = 4
+/** The bytes that may be parsed in addition to `maxReparseFactor`. */
 const freeReading = 64 << 10
 /** The bytes allowed for the label and the encryption header of a stream. */
 const headerBytes = 1024

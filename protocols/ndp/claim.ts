@@ -7,7 +7,7 @@ import { toMulticastMac, getSolicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
 import {
   solicitationFixedLength,
-  extractIcmpv6Body,
+  extractNdpMessage,
   readIpv6Address,
   findLinkLayerOption,
   type SolicitationError,
@@ -29,16 +29,10 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<NeighborClai
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value
   if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", actual: etherType })
-  const body = extractIcmpv6Body(packet)
+  const body = extractNdpMessage(packet, ndpMessageTypes.neighbourAdvertisement)
   if (!body.ok) return body
   const message = body.value
-  const [type = 0, code = 0] = message
-  if (type !== ndpMessageTypes.neighbourAdvertisement) return err({ kind: "type", actual: type })
-  if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < solicitationFixedLength)
-    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
   const destination = packet.subarray(24, headerLengthIpv6)
-  if (computeIcmpv6Checksum(packet.subarray(8, 24), destination, message) !== 0) return err({ kind: "checksum" })
   const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.targetLinkLayerAddress)
   if (!option.ok) return option
   const ip = readIpv6Address(message.subarray(8, solicitationFixedLength))

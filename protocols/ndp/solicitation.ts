@@ -35,16 +35,10 @@ const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
 export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
-  const body = extractIcmpv6Body(packet)
+  const body = extractNdpMessage(packet, ndpMessageTypes.neighbourSolicitation)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value
-  const [type = 0, code = 0] = message
-  if (type !== ndpMessageTypes.neighbourSolicitation) return err({ kind: "type", actual: type })
-  if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < solicitationFixedLength)
-    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
-  if (computeIcmpv6Checksum(source, destination, message) !== 0) return err({ kind: "checksum" })
   const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.sourceLinkLayerAddress)
   if (!option.ok) return option
   return validate({
@@ -55,8 +49,11 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
   })
 }
 
-/** Returns the ICMPv6 message of an IPv6 packet. The hop limit must be 255 (RFC 4861 §7.1.1). */
-export function extractIcmpv6Body(packet: Uint8Array): Result<Uint8Array, SolicitationError> {
+/**
+ * Returns the solicitation or advertisement in an IPv6 packet, after the checks that both have in common: hop limit,
+ * type, code, length and checksum (RFC 4861 §7.1.1, §7.1.2).
+ */
+export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, SolicitationError> {
   if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
@@ -67,10 +64,17 @@ export function extractIcmpv6Body(packet: Uint8Array): Result<Uint8Array, Solici
   if (nextHeader !== nextHeaderIcmpv6) return err({ kind: "next-header", actual: nextHeader })
   const hopLimit = view.getUint8(7)
   if (hopLimit !== 255) return err({ kind: "hop-limit", actual: hopLimit })
-  return ok(packet.subarray(headerLengthIpv6, end))
+  const message = packet.subarray(headerLengthIpv6, end)
+  const [type = 0, code = 0] = message
+  if (type !== expectedType) return err({ kind: "type", actual: type })
+  if (code !== 0) return err({ kind: "code", actual: code })
+  if (message.length < solicitationFixedLength)
+    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
+  const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), message)
+  return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }
 
-/** Whether a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `buildSolicitationFrame` puts it. */
+/** Returns true if a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `buildSolicitationFrame` puts it. */
 export const carriesNonce = (frame: Uint8Array): boolean =>
   frame[ethernetHeaderLength + headerLengthIpv6 + solicitationFixedLength + 8] === ndpOptionTypes.nonce
 

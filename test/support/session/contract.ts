@@ -79,7 +79,7 @@ export function testBackendContract(
       t.deepEqual(await routesOf("router"), [
         { localPref: 7, communities: ["1:2"], sent: ["192.0.2.1/32"], waiting: [] },
       ])
-      t.deepEqual(await routesOf("nobody"), [])
+      t.deepEqual(await routesOf("missing"), [])
       const signed = router()
       speaker.want({ ...signed, session: { ...signed.session, address: "127.0.0.9", password: "hunter2" } })
       await until("the report", () => speaker.session("router")?.address === "127.0.0.9")

@@ -42,12 +42,17 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   await speaker.reached("router", "established", 60_000)
 
   const bgp = { routers: [{ asn: 64512, neighbors: [{ address: "192.0.2.254", asn: 64999 }] }] }
-  const other = { kind: "FRRConfiguration", metadata: { name: "of-somebody", namespace }, spec: { bgp } }
+  const other = { kind: "FRRConfiguration", metadata: { name: "of-another-team", namespace }, spec: { bgp } }
   await apply(kubeconfig, { apiVersion: "frrk8s.metallb.io/v1beta1", ...other })
   const problem = () => speaker.reports.at(-1)?.problem ?? ""
-  await until("the rejection is reported", () => problem().includes("FRRConfiguration of-somebody"), 60_000, problem)
+  await until(
+    "the rejection is reported",
+    () => problem().includes("FRRConfiguration of-another-team"),
+    60_000,
+    problem,
+  )
   t.true(routesAt(site).includes(prefix), "FRR goes on with the last good configuration")
-  await kubectl(kubeconfig, ["--namespace", namespace, "delete", "frrconfiguration", "of-somebody"])
+  await kubectl(kubeconfig, ["--namespace", namespace, "delete", "frrconfiguration", "of-another-team"])
   await until("nothing is wrong any more", () => problem() === "", 60_000, problem)
 
   speaker.want()

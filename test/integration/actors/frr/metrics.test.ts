@@ -51,7 +51,7 @@ test("troupe frr-metrics serves FRR's counters under MetalLB's names to authoriz
   await until(
     "the session is up, and BFD monitors the router",
     async () => {
-      metrics = await get("/metrics", "--header", "Authorization: Bearer somebody")
+      metrics = await get("/metrics", "--header", "Authorization: Bearer any-token")
       const sent = Number(value("metallb_bfd_control_packet_output", "192.0.2.254"))
       return value("metallb_bgp_session_up", "192.0.2.254:179") === "1" && sent > 0
     },

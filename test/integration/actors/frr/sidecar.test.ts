@@ -54,7 +54,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   t.is(session()?.state, "established")
   t.true((session()?.messages?.sent.opens ?? 0) > 0)
 
-  host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of nobody\n")
+  host.extras("router bgp 64512\n  neighbor 192.0.2.254 password-of secret\n")
   await until("FRR refuses it", () => now()?.problem !== undefined, 60_000, output)
   t.regex(now()?.problem ?? "", /^FRR rejected the configuration and keeps the last valid one: line \d+: /)
   t.true(has("198.51.100.7/32"))
@@ -64,7 +64,7 @@ test("routes reach the router through FRR, and stay if FRR rejects a file", asyn
   want("198.51.100.8/32")
   await until("the other route instead", () => has("198.51.100.8/32") && !has("198.51.100.7/32"), 60_000)
   await until("nothing is wrong any more", () => now()?.problem === undefined, 30_000)
-  t.false(output().includes("password-of nobody"))
+  t.false(output().includes("password-of secret"))
 
   const count = (text: string) => output().split(text).length
   const [reloads, mentions] = [count("FRR reloaded successfully!"), count("198.51.100.8/32")]

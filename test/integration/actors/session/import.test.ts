@@ -13,7 +13,7 @@ import { type LogLine, until } from "../../../support/session/system.ts"
  *                    ┌── up1 ── router1 (BIRD) ──┐
  *  lo: 198.51.100.7  │                           ├── client  203.0.113.10
  *  node (speaker) ───┼── up2 ── router2 (BIRD) ──┘
- *                    └── mgmt ── nobody: the node's default route
+ *                    └── mgmt ── no peer: the node's default route
  */
 
 const test = requires(birdRouter, gobgpRouter).serial

@@ -202,7 +202,7 @@ live(
     const { us, them, all } = await mixed(false)
     const [witness, victim] = us
     if (!witness || !victim) throw new Error("two Troupe nodes are needed")
-    const forEver = encodeMessage({ kind: "dead", node: victim.name, from: "somebody", incarnation: 0xffff_ffff })
+    const forEver = encodeMessage({ kind: "dead", node: victim.name, from: "forger", incarnation: 0xffff_ffff })
     const outsider = createSocket("udp4")
     for (const { port, address } of all) outsider.send(forEver, port, address)
     await until(
@@ -311,7 +311,7 @@ live(
     t.timeout(120_000)
     const host = await theirs("real-a", true)
     const outsider = await startTroupe({
-      name: "stranger",
+      name: "outsider",
       bindAddress: nextAddress(),
       bindPort: 0,
       profile,
@@ -331,7 +331,7 @@ live(
     )
     t.deepEqual(
       [host, outsider, plain].map((peer) => peer.members()),
-      [["real-a"], ["stranger"], ["plain"]],
+      [["real-a"], ["outsider"], ["plain"]],
     )
     t.false([...outsider.log, ...plain.log, ...host.log].some((line) => line.includes(secret)))
   },

@@ -14,7 +14,7 @@ import { speakerWithFrr } from "./speaker.ts"
 
 // Checks which fields of BGPPeer and BGPAdvertisement affect each backend.
 
-const noLabel = [{ matchLabels: { nobody: "has-it" } }]
+const noLabel = [{ matchLabels: { unused: "label" } }]
 const peer: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
 const password = new SecretText("hunter2")
 const passwordSecrets = [{ name: "secret", type: "kubernetes.io/basic-auth", password }]

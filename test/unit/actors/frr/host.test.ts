@@ -136,12 +136,12 @@ test("sessions, routes and errors are read from frr-k8s, and conflicting FRRConf
   })
   const bgp = { routers: [{ asn: 64512, neighbors: [{ address: "192.0.2.254", asn: 64999 }] }] }
   const other = { apiVersion: group, kind: "FRRConfiguration", metadata: { namespace: ours } }
-  server.objects.put({ ...other, metadata: { ...other.metadata, name: "of-somebody" }, spec: { bgp } })
+  server.objects.put({ ...other, metadata: { ...other.metadata, name: "of-another-team" }, spec: { bgp } })
   server.objects.put({ ...other, metadata: { ...other.metadata, name: "harmless" }, spec: {} })
   node({ lastConversionResult: "failed: multiple asns specified for 192.0.2.254" })
-  await until(() => seen.at(-1)?.problem?.includes("of-somebody") === true, "the problem")
+  await until(() => seen.at(-1)?.problem?.includes("of-another-team") === true, "the problem")
   t.regex(
     seen.at(-1)?.problem ?? "",
-    /failed: multiple asns specified for 192\.0\.2\.254; it conflicts with FRRConfiguration of-somebody$/,
+    /failed: multiple asns specified for 192\.0\.2\.254; it conflicts with FRRConfiguration of-another-team$/,
   )
 })

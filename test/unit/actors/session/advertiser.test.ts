@@ -95,7 +95,7 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
           return sendResult
         },
         connectTcp(to, on) {
-          setImmediate(() => on.closed({ code: "ECONNREFUSED", message: "nobody" }))
+          setImmediate(() => on.closed({ code: "ECONNREFUSED", message: "refused" }))
           return { local: undefined, remote: to, send: () => false, end: () => {}, destroy: () => {} }
         },
       },

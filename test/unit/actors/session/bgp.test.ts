@@ -115,7 +115,7 @@ test.serial(
         { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
       ],
     })
-    const unknownPeer = await queryRoutes("nobody")
+    const unknownPeer = await queryRoutes("missing")
     t.deepEqual(unknownPeer.ok && unknownPeer.value.groups, [])
     fake.connections[0]?.socket.destroy()
     await until("down and up again", () => speaker.session("a")?.ups === 2 && speaker.session("a")?.downs === 1)

@@ -6,7 +6,7 @@ import type { SwimState } from "../../../../cluster/swim/state.ts"
 import { PeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
-import { encodeStream } from "../../../../protocols/memberlist/stream.ts"
+import { encodeStream } from "../../../support/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
 import { aliveAt, Harness } from "./harness.ts"
 

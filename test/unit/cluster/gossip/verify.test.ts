@@ -104,7 +104,7 @@ test("a push/pull delivers missed updates immediately", async (t) => {
   sim.network.heal()
   await sim.runFor(500)
   t.deepEqual(["b", "c"].map(know), [true, false])
-  at("c").send({ kind: "sync", name: "nobody" })
+  at("c").send({ kind: "sync", name: "missing" })
   at("c").send({ kind: "sync", name: "c" })
   at("c").send({ kind: "sync", name: "a" })
   await sim.runUntil(() => know("c"), { withinMs: 100 })
@@ -140,7 +140,7 @@ test("verification distinguishes a direct ack, an indirect ack and none", async 
   t.deepEqual(await outcome("b"), ["alive"], "c passes it on")
   sim.network.partition("b", "c")
   t.deepEqual(await outcome("b"), ["silent"])
-  t.deepEqual(await outcome("nobody"), ["unknown"])
+  t.deepEqual(await outcome("missing"), ["unknown"])
   t.deepEqual(
     at("a").members.map(({ state }) => state),
     ["alive", "alive", "alive"],

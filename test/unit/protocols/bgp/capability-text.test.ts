@@ -1,6 +1,7 @@
 import test from "ava"
 import { decodeCapability } from "../../../../protocols/bgp/capability.ts"
-import { getCapabilityCode, describeCapability } from "../../../../protocols/bgp/capability-text.ts"
+import { getCapabilityCode } from "../../../../protocols/bgp/capability.ts"
+import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
 import { hex } from "./goldens.ts"
 
 for (const [code, value, text] of [

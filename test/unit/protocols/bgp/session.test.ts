@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { createProtocolError, createNotification } from "../../../../protocols/bgp/notification.ts"
+import { toProtocolFailure, createNotification } from "../../../../protocols/bgp/notification.ts"
 import { buildOpen } from "../../../../protocols/bgp/open.ts"
 import {
   type Effect,
@@ -64,7 +64,7 @@ const upTo: Readonly<Record<State, readonly Event[]>> = {
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
 const inState = (state: State): Session => run(upTo[state])[0]
-const bad = createProtocolError(3, 10, "prefix length 99 is longer than 32")
+const bad = toProtocolFailure(3, 10, "prefix length 99 is longer than 32").error
 
 /** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
 const cells: readonly [state: State, event: Event, next: State, effects: string[]][] = [
@@ -172,7 +172,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "protocol-error", error: createProtocolError(1, 1, "marker is not all ones") },
+    { kind: "protocol-error", error: toProtocolFailure(1, 1, "marker is not all ones").error },
     "idle",
     [
       "send NOTIFICATION 1/1",

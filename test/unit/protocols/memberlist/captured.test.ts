@@ -1,12 +1,8 @@
 import test from "ava"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
-import {
-  formatErrorReply,
-  encodeStream,
-  type StreamDirection,
-  StreamDecoder,
-} from "../../../../protocols/memberlist/stream.ts"
+import { formatErrorReply, type StreamDirection, StreamDecoder } from "../../../../protocols/memberlist/stream.ts"
+import { encodeStream } from "../../../support/memberlist/stream.ts"
 import { bytes, leaves, vectors } from "../../../support/memberlist/vectors.ts"
 
 /** Feeds a stream in chunks of one size. */
