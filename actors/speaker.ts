@@ -336,12 +336,12 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, bfd }: RequiredPeeringThreads,
+  { hasPeers, usesBfd }: RequiredPeeringThreads,
   context: Context<Message>,
 ): SpeakerState {
   let next = state
   // The FRR backend always runs, because it has to remove the peers of an earlier process. It needs no thread.
-  const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd }
+  const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd: usesBfd }
   for (const thread of ["bgp", "bfd"] as const) {
     const threadState = next.bgpThreads[thread]
     if (needed[thread] === true) {

@@ -68,7 +68,7 @@ function alone(): number[] {
   }
   const sent = new Map<string, string>()
   const tookMs: number[] = []
-  let whole = diffRibOut([], sent, context).whole
+  let whole = diffRibOut([], sent, context).baseline
   for (let i = 0; i < changes + warmUp; i++) {
     const wanted = [setAt(i)]
     const startMs = performance.now()
@@ -80,7 +80,7 @@ function alone(): number[] {
       }
     }
     if (i >= warmUp) tookMs.push(performance.now() - startMs)
-    whole = diff.whole
+    whole = diff.baseline
   }
   return tookMs
 }

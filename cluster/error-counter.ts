@@ -13,7 +13,7 @@ export class ErrorCounter {
     this.#log = log
   }
 
-  note(kind: string, nowMs: number, message: string, fields: Readonly<Record<string, unknown>>): void {
+  record(kind: string, nowMs: number, message: string, fields: Readonly<Record<string, unknown>>): void {
     const entry = this.#kinds.get(kind) ?? { total: 0, unlogged: 0, loggedMs: -Infinity }
     if (this.#kinds.size < MAX_KINDS) this.#kinds.set(kind, entry)
     entry.total++
@@ -24,7 +24,7 @@ export class ErrorCounter {
     entry.loggedMs = nowMs
   }
 
-  totals(): Record<string, number> {
+  getTotals(): Record<string, number> {
     return Object.fromEntries([...this.#kinds].map(([kind, { total }]) => [kind, total]))
   }
 }

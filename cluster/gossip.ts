@@ -40,7 +40,7 @@ interface GossipState {
   readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: SwimState
   /** Whether inbound traffic is handled. If it starts closed, the first `peers` message opens it. */
-  readonly inbound: { open: boolean }
+  readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
   readonly streams: GossipStreams
@@ -86,7 +86,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
     switch (message.kind) {
       case "datagram":
         state.datagrams.read = message.number
-        return state.inbound.open ? onPacket(state, message.bytes, message.from, context) : state
+        return state.inbound.isOpen ? onPacket(state, message.bytes, message.from, context) : state
       case "machine":
         return advance(state, message.event, context)
       case "stream-deadline":
@@ -98,8 +98,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
       case "listener-failed":
         throw new Error(`gossip: the TCP listener failed: ${message.error.message}`)
       case "peers":
-        state.inbound.open = true
-        return advance(state, { kind: "peers", peers: peersOf(state, message.addresses, context) }, context)
+        state.inbound.isOpen = true
+        return advance(state, { kind: "peers", peers: parsePeers(state, message.addresses, context) }, context)
       case "subscribe":
         return publishMembers({ ...state, subscriber: message.subscriber }, context)
       case "subscribe-keys":
@@ -122,10 +122,10 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
       case "verify":
         return verify(state, message, context)
       case "counters":
-        context.send(message.replyTo, countersOf(state))
+        context.send(message.replyTo, buildCounters(state))
         return state
       default:
-        return unreachable(message)
+        return throwUnhandled(message)
     }
   },
 
@@ -140,8 +140,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
 async function initialize(config: ResolvedGossipConfig, context: Gossip): Promise<GossipState> {
   const { environment, log, self, timers } = context
   const { settings, keys, label } = config
-  const security = { keys, label, acceptPlain: !settings.gossipVerifyIncoming }
-  const inbound = { open: !config.isSilentUntilPeers }
+  const security = { keys, label, acceptsPlaintext: !settings.gossipVerifyIncoming }
+  const inbound = { isOpen: !config.isSilentUntilPeers }
   const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
   const ring = new KnownMemberAddresses()
   const peerKeys = new PeerEncryptionKeys(keys)
@@ -150,10 +150,10 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const streams = new GossipStreams({
     network: environment.network,
     security,
-    compress: settings.enableCompression,
+    shouldCompress: settings.enableCompression,
     sourceAddress: isUnspecified(config.bind.address) ? undefined : config.bind.address,
     peerKeys,
-    sealing: (key) => sealing(config, key, context),
+    createEncryption: (key) => buildEncryptionParameters(config, key, context),
     inboundTimeoutMs: settings.tcpTimeoutMs,
     ring,
     on: {
@@ -173,7 +173,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
         if (datagrams.received - datagrams.read < maxQueuedDatagrams)
           context.send(self, { kind: "datagram", bytes, from, number: ++datagrams.received })
         else
-          errorCounter.note(
+          errorCounter.record(
             "too-many-packets",
             environment.clock.monotonicMs(),
             `too-many-packets: from ${from.address}`,
@@ -184,7 +184,7 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
     },
     {
       connection(connection) {
-        if (inbound.open) return streams.accept(connection)
+        if (inbound.isOpen) return streams.accept(connection)
         connection.destroy()
         return { opened() {}, data() {}, closed() {} }
       },
@@ -241,7 +241,10 @@ const isUnspecified = (address: string): boolean => address === "0.0.0.0" || add
 
 function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
-  const decoded = decodePacket(bytes, { ...state.security, fits: (key) => state.peerKeys.record(from.address, key) })
+  const decoded = decodePacket(bytes, {
+    ...state.security,
+    onKeyMatched: (key) => state.peerKeys.record(from.address, key),
+  })
   const errors = decoded.ok ? decoded.value.errors : [decoded.error]
   for (const { kind } of errors) recordError(next, `packet-${kind}`, `from ${from.address}`, context)
   if (!decoded.ok) return next
@@ -256,19 +259,23 @@ function advance(state: GossipState, event: SwimEvent, context: Gossip): GossipS
     context.environment.random,
   )
   let next: GossipState = { ...state, machine }
-  const changed = effects.some(({ kind }) => kind === "members-changed")
-  state.ring.update(machine, changed || event.kind === "peers")
+  const hasMembershipChanged = effects.some(({ kind }) => kind === "members-changed")
+  state.ring.update(machine, hasMembershipChanged || event.kind === "peers")
   for (const effect of effects) next = perform(next, effect, context)
-  return changed ? schedulePublish(next, context) : next
+  return hasMembershipChanged ? schedulePublish(next, context) : next
 }
 
 function perform(state: GossipState, effect: SwimEffect, context: Gossip): GossipState {
   const { streams, config } = state
   switch (effect.kind) {
     case "send": {
-      const seal = sealing(config, state.peerKeys.of(effect.to.address), context)
-      const wrapping = { label: config.label, compress: config.settings.enableCompression, checksum: effect.checksum }
-      state.udp.send(encodePacket(effect.payload, { ...wrapping, sealing: seal }), effect.to)
+      const encryption = buildEncryptionParameters(config, state.peerKeys.getKey(effect.to.address), context)
+      const options = {
+        label: config.label,
+        shouldCompress: config.settings.enableCompression,
+        hasChecksum: effect.hasChecksum,
+      }
+      state.udp.send(encodePacket(effect.payload, { ...options, encryption }), effect.to)
       return { ...state, packetsSent: state.packetsSent + 1 }
     }
     case "open":
@@ -289,7 +296,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
       context.timers.cancel(effect.timer)
       return state
     case "left":
-      context.log.info("left memberlist cluster", { op: "shutdown", error: effect.complete ? null : "timeout" })
+      context.log.info("left memberlist cluster", { op: "shutdown", error: effect.isComplete ? null : "timeout" })
       for (const waiter of state.leaveWaiters) context.send(waiter, { kind: "left" })
       return { ...state, leaveWaiters: [] }
     case "refused":
@@ -313,7 +320,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
     case "members-changed":
       return state // The member list is published once, after the whole step.
     default:
-      return unreachable(effect)
+      return throwUnhandled(effect)
   }
 }
 
@@ -345,7 +352,7 @@ function logJoin({ expected, joined, errors }: Extract<SwimEffect, { kind: "join
   else context.log.info("memberlist join successfully", { op: "Member detection", "number of other nodes": joined })
 }
 
-function sealing(
+function buildEncryptionParameters(
   { settings }: ResolvedGossipConfig,
   key: Uint8Array | undefined,
   context: Gossip,
@@ -353,7 +360,7 @@ function sealing(
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
-function peersOf(state: GossipState, addresses: readonly string[], context: Gossip): GossipEndpoint[] {
+function parsePeers(state: GossipState, addresses: readonly string[], context: Gossip): GossipEndpoint[] {
   const peers = new Map<string, GossipEndpoint>()
   for (const text of addresses) {
     const peer = parsePeer(text, state.machine.advertise.port)
@@ -388,21 +395,21 @@ const maxDetailLength = 300
 
 function recordError(state: GossipState, reason: string, detail: string, context: Gossip): void {
   const message = `${reason}: ${detail.slice(0, maxDetailLength)}`
-  state.errorCounter.note(reason, context.environment.clock.monotonicMs(), message, { onError: reason })
+  state.errorCounter.record(reason, context.environment.clock.monotonicMs(), message, { onError: reason })
 }
 
-function countersOf(state: GossipState): GossipCounters {
+function buildCounters(state: GossipState): GossipCounters {
   return {
     kind: "gossip-counters",
     packetsReceived: state.packetsReceived,
     packetsSent: state.packetsSent,
     streamsAccepted: state.streams.accepted,
     streamsOpened: state.streams.opened,
-    errors: state.errorCounter.totals(),
+    errors: state.errorCounter.getTotals(),
     healthScore: state.machine.score,
   }
 }
 
-function unreachable(value: never): never {
+function throwUnhandled(value: never): never {
   throw new Error(`unhandled case: ${String(value)}`)
 }

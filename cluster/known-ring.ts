@@ -17,11 +17,11 @@ export class KnownMemberAddresses {
   }
 
   has(address: string): boolean {
-    this.#addresses ??= this.#allAddresses()
+    this.#addresses ??= this.#listAddresses()
     return this.#addresses.has(address)
   }
 
-  #allAddresses(): ReadonlySet<string> {
+  #listAddresses(): ReadonlySet<string> {
     const { nodes, peers = [] } = this.#machine ?? {}
     const members = [...(nodes?.values() ?? [])].map(getNodeEndpoint)
     return new Set([...members, ...peers].map(({ address }) => address))

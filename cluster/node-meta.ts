@@ -35,8 +35,8 @@ export function encodeMetaSections(
   const bytes: number[] = []
   const add = (type: number, content: readonly number[]) =>
     void bytes.push(type, content.length >> 8, content.length & 255, ...content)
-  const flagged = (drained === true ? flags.drained : 0) | (isLivenessOff === true ? flags.isLivenessOff : 0)
-  if (flagged !== 0) add(types.flags, [flagged])
+  const flagBits = (drained === true ? flags.drained : 0) | (isLivenessOff === true ? flags.isLivenessOff : 0)
+  if (flagBits !== 0) add(types.flags, [flagBits])
   if (downLinks !== undefined) {
     const tags = downLinks.interfaces.slice(0, maxDown.interfaces)
     const prefixes = downLinks.subnets.slice(0, maxDown.subnets).flatMap((subnet) => encodeSubnet(subnet) ?? [])
@@ -45,13 +45,13 @@ export function encodeMetaSections(
   if (subnets !== undefined) {
     const content = [1]
     for (const subnet of subnets.list) {
-      const more = encodeSubnet(subnet)
-      if (more === undefined) continue
-      if (content.length + more.length > Math.min(maxSubnetBytes, budgetBytes - headBytes)) {
+      const encoded = encodeSubnet(subnet)
+      if (encoded === undefined) continue
+      if (content.length + encoded.length > Math.min(maxSubnetBytes, budgetBytes - headBytes)) {
         content[0] = 0
         break
       }
-      content.push(...more)
+      content.push(...encoded)
     }
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
@@ -68,9 +68,9 @@ export function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
     const content = bytes.subarray(at + headBytes, at + headBytes + length)
     if (at + headBytes > bytes.length || content.length < length) return undefined
     if (bytes[at] === types.flags) {
-      const [flagged = 0] = content
-      if ((flagged & flags.drained) !== 0) sections = { ...sections, drained: true }
-      if ((flagged & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
+      const [flagBits = 0] = content
+      if ((flagBits & flags.drained) !== 0) sections = { ...sections, drained: true }
+      if ((flagBits & flags.isLivenessOff) !== 0) sections = { ...sections, isLivenessOff: true }
     } else if (bytes[at] === types.subnets) {
       const subnets = decodeSubnets(content)
       if (subnets === undefined) return undefined
@@ -142,11 +142,11 @@ const maxGroupSize = 255
 /** Encodes the leading claims that fit into `budgetBytes`. */
 export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
-  let left = budgetBytes
+  let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
-    const group = groups.find((each) => each.epoch === epoch && each.tags.length < maxGroupSize)
-    left -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
-    if (left < 0) break
+    const group = groups.find((candidate) => candidate.epoch === epoch && candidate.tags.length < maxGroupSize)
+    remainingBytes -= tagBytes + (group === undefined ? claimsHeadBytes : 0)
+    if (remainingBytes < 0) break
     if (group === undefined) groups.push({ epoch, tags: [address] })
     else group.tags.push(address)
   }

@@ -34,7 +34,7 @@ export class PeerEncryptionKeys {
     this.#byAddress.set(address, key)
   }
 
-  of(address: string): Uint8Array | undefined {
+  getKey(address: string): Uint8Array | undefined {
     return this.#byAddress.get(address) ?? this.#defaultKey
   }
 }

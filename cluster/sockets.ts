@@ -25,14 +25,14 @@ export async function openGossipSockets(
   onUdp: UdpHandlers,
   onTcp: ListenHandlers,
 ): Promise<GossipSockets> {
-  for (let pick = 1; ; pick++) {
+  for (let attempt = 1; ; attempt++) {
     const udp = await network.openUdp(bind, onUdp)
     if (!udp.ok) throw new Error(`gossip: cannot bind UDP ${bind.address} port ${bind.port}: ${udp.error.message}`)
     const { port } = udp.value.local
     const listener = await network.listenTcp({ address: bind.address, port }, onTcp)
     if (listener.ok) return { udp: udp.value, listener: listener.value }
     udp.value.close()
-    if (bind.port !== 0 || listener.error.code !== "EADDRINUSE" || pick === MAX_BIND_ATTEMPTS)
+    if (bind.port !== 0 || listener.error.code !== "EADDRINUSE" || attempt === MAX_BIND_ATTEMPTS)
       throw new Error(`gossip: cannot listen on TCP ${bind.address} port ${port}: ${listener.error.message}`)
   }
 }

@@ -3,7 +3,7 @@ export const inboundStreamLimits = {
   /** Maximum number of concurrent streams, as in memberlist. */
   streams: 128,
   /** Maximum number of streams per source address. A node needs one or two; the rest allows for NAT. */
-  ofOneAddress: 16,
+  streamsPerAddress: 16,
   /** Maximum buffered bytes of incomplete requests and unread replies. The state of 5000 nodes takes 3 MiB. */
   bytes: 32 << 20,
 } as const
@@ -22,10 +22,10 @@ export function selectEviction<G extends StreamUsage>(
   weigh: (stream: G) => number,
   isKnown: (address: string) => boolean,
 ): G | undefined {
-  const taken = new Map<string, number>()
-  for (const stream of streams) taken.set(stream.address, (taken.get(stream.address) ?? 0) + weigh(stream))
-  const nonMembers = [...taken].filter(([address]) => !isKnown(address))
-  const among = nonMembers.some(([, weight]) => weight > 0) ? nonMembers : [...taken]
-  const [heaviest] = among.reduce((max, one) => (one[1] > max[1] ? one : max), ["", 0])
+  const weights = new Map<string, number>()
+  for (const stream of streams) weights.set(stream.address, (weights.get(stream.address) ?? 0) + weigh(stream))
+  const nonMembers = [...weights].filter(([address]) => !isKnown(address))
+  const candidates = nonMembers.some(([, weight]) => weight > 0) ? nonMembers : [...weights]
+  const [heaviest] = candidates.reduce((max, entry) => (entry[1] > max[1] ? entry : max), ["", 0])
   return streams.find((stream) => stream.address === heaviest && weigh(stream) > 0)
 }

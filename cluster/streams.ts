@@ -19,12 +19,12 @@ import type { PeerEncryptionKeys } from "./peer-keys.ts"
 export interface StreamsOptions {
   readonly network: Network
   readonly security: PacketSecurity
-  readonly compress: boolean
+  readonly shouldCompress: boolean
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
   readonly peerKeys: PeerEncryptionKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
-  readonly sealing: (key: Uint8Array | undefined) => EncryptionParameters | undefined
+  readonly createEncryption: (key: Uint8Array | undefined) => EncryptionParameters | undefined
   readonly inboundTimeoutMs: number
   readonly ring: KnownMemberAddresses
   readonly on: StreamsHandlers
@@ -46,7 +46,7 @@ export interface StreamsHandlers {
 interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
-  readonly inbound: boolean
+  readonly isInbound: boolean
   /** True if the stream's single incoming message was received, or is no longer expected. */
   hasReceived: boolean
 }
@@ -73,7 +73,7 @@ export class GossipStreams {
   /** The last push/pull message that was sent, with its encoding. */
   #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
   /** True after `closeAll`. No more messages are delivered then. */
-  #closed = false
+  #isClosed = false
   accepted = 0
   opened = 0
 
@@ -87,14 +87,14 @@ export class GossipStreams {
     this.#enforceLimits(address)
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
-    const stream: InboundStream = { exchange, address, connection, inbound: true, hasReceived: false, ...counts }
-    const decoder = new StreamDecoder(this.#securityFor(address), "request", computeStreamLimits(ring.size))
+    const stream: InboundStream = { exchange, address, connection, isInbound: true, hasReceived: false, ...counts }
+    const decoder = new StreamDecoder(this.#getSecurity(address), "request", computeStreamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
     return {
       opened() {},
       data: (bytes) => {
-        if (this.#closed) return
+        if (this.#isClosed) return
         if (stream.hasReceived) {
           // Data after the message violates the protocol.
           stream.excessBytes += bytes.length
@@ -117,8 +117,9 @@ export class GossipStreams {
 
   #enforceLimits(address: string): void {
     const inbound = [...this.#inbound.values()]
-    const neighbours = inbound.filter((stream) => stream.address === address)
-    if (neighbours.length >= inboundStreamLimits.ofOneAddress) this.#evict(neighbours[0], "streams-of-one-address")
+    const fromSameAddress = inbound.filter((stream) => stream.address === address)
+    if (fromSameAddress.length >= inboundStreamLimits.streamsPerAddress)
+      this.#evict(fromSameAddress[0], "streams-of-one-address")
     else if (inbound.length >= inboundStreamLimits.streams)
       this.#evict(
         this.#selectEviction(() => 1),
@@ -151,10 +152,10 @@ export class GossipStreams {
   open(exchange: string, to: GossipEndpoint, message: StreamMessage, timeoutMs: number): void {
     const { on, network, peerKeys, sourceAddress } = this.#options
     this.opened++
-    const stream: Stream = { connection: undefined, inbound: false, hasReceived: false }
+    const stream: Stream = { connection: undefined, isInbound: false, hasReceived: false }
     this.#add(exchange, stream, timeoutMs)
     const settle = (report: () => void): void => {
-      if (stream.hasReceived || this.#closed) return
+      if (stream.hasReceived || this.#isClosed) return
       stream.hasReceived = true
       report()
       // Closes the stream without a reset, so that sent bytes are not lost. If the other side does not close, the
@@ -164,15 +165,15 @@ export class GossipStreams {
     const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // This node chose the peer, so it accepts a reply of the maximum size.
-      const decoder = new StreamDecoder(this.#securityFor(to.address), "reply", computeStreamLimits(maxRingSize))
-      const key = peerKeys.of(to.address)
+      const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))
+      const key = peerKeys.getKey(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
           // The peer rejected our key, and its error used another one. Retry with that key.
-          if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.of(to.address) !== key) {
+          if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.getKey(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()
             stream.connection = connect(2)
@@ -181,10 +182,10 @@ export class GossipStreams {
         },
         closed: (error) => {
           if (isReplaced) return
-          const cut = decoder.started
+          const closeReason = decoder.hasStarted
             ? "the connection closed during the reply"
             : "the connection closed without a reply"
-          settle(() => on.noReply(exchange, error?.message ?? cut))
+          settle(() => on.noReply(exchange, error?.message ?? closeReason))
           this.#remove(exchange)
         },
       })
@@ -192,19 +193,19 @@ export class GossipStreams {
     stream.connection = connect(1)
   }
 
-  #securityFor(address: string): PacketSecurity {
+  #getSecurity(address: string): PacketSecurity {
     const { security, peerKeys } = this.#options
-    return { ...security, fits: (key) => peerKeys.record(address, key) }
+    return { ...security, onKeyMatched: (key) => peerKeys.record(address, key) }
   }
 
   answer(exchange: string, message: StreamMessage): void {
     const connection = this.#streams.get(exchange)?.connection
     if (connection === undefined) return
     const bytes = this.#encode(message, "reply", connection.remote.address)
-    const fetched = connection.send(bytes)
+    const isFlushed = connection.send(bytes)
     connection.end()
     const stream = this.#inbound.get(exchange)
-    if (stream !== undefined && !fetched) this.#hold(stream, bytes.length)
+    if (stream !== undefined && !isFlushed) this.#hold(stream, bytes.length)
   }
 
   close(exchange: string): void {
@@ -214,7 +215,7 @@ export class GossipStreams {
   expire(exchange: string): void {
     const stream = this.#streams.get(exchange)
     if (!stream) return
-    if (!stream.inbound && !stream.hasReceived) {
+    if (!stream.isInbound && !stream.hasReceived) {
       stream.hasReceived = true
       this.#options.on.noReply(exchange, "timed out waiting for a reply")
     }
@@ -223,25 +224,25 @@ export class GossipStreams {
 
   /** Closes all streams permanently. */
   closeAll(): void {
-    this.#closed = true
+    this.#isClosed = true
     for (const { connection } of this.#streams.values()) connection?.destroy()
   }
 
   #encode(message: StreamMessage, direction: StreamDirection, to: string): Uint8Array {
-    const { security, sealing, peerKeys } = this.#options
+    const { security, createEncryption, peerKeys } = this.#options
     return encryptAndLabelStream(this.#pack(message), {
       direction,
       label: security.label,
-      sealing: sealing(peerKeys.of(to)),
+      encryption: createEncryption(peerKeys.getKey(to)),
     })
   }
 
   /** Caches the encoded state. Encoding 5000 nodes takes 50 ms, and an attacker can replay small requests. */
   #pack(message: StreamMessage): Uint8Array {
-    const { compress } = this.#options
-    if (message.kind !== "push-pull") return encodeAndCompressStream(message, compress)
+    const { shouldCompress } = this.#options
+    if (message.kind !== "push-pull") return encodeAndCompressStream(message, shouldCompress)
     if (this.#table === undefined || !isSameTable(this.#table.message, message))
-      this.#table = { message, packed: encodeAndCompressStream(message, compress) }
+      this.#table = { message, packed: encodeAndCompressStream(message, shouldCompress) }
     return this.#table.packed
   }
 

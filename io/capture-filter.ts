@@ -21,10 +21,10 @@ interface LabeledInstruction {
 }
 
 const load = { word: 0x20, halfWord: 0x28, byte: 0x30, halfWordBehindHeader: 0x48 } as const
-const at = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction =>
+const loadAt = (size: keyof typeof load, operand: number, name?: string): LabeledInstruction =>
   omitUndefined({ code: load[size], operand, name })
 const headerLength: LabeledInstruction = { code: 0xb1, operand: 14 }
-const ifEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
+const jumpIfEqual = (operand: number, yes?: string, no?: string): LabeledInstruction =>
   omitUndefined({ code: 0x15, operand, yes, no })
 const end: readonly LabeledInstruction[] = [
   { name: "refuse", code: 0x06, operand: 0 },
@@ -39,7 +39,7 @@ const bfdPorts = [3784, 3785, 4784]
 export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
   const bytes = parseAddressBytes(address)
   if (bytes === undefined) return undefined
-  return link(bytes.length === 4 ? ipv4Checks(bytes, gossip) : ipv6Checks(bytes, gossip))
+  return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
 }
 
 /** Jumps to `accept` if the frame has these bytes at the offset. */
@@ -51,8 +51,8 @@ function acceptIfEqual(
 ): readonly LabeledInstruction[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   return Array.from({ length: bytes.length / 4 }, (_, i) => [
-    at("word", offset + 4 * i, i === 0 ? name : undefined),
-    ifEqual(view.getUint32(4 * i), 4 * i + 4 === bytes.length ? "accept" : undefined, otherwise),
+    loadAt("word", offset + 4 * i, i === 0 ? name : undefined),
+    jumpIfEqual(view.getUint32(4 * i), 4 * i + 4 === bytes.length ? "accept" : undefined, otherwise),
   ]).flat()
 }
 
@@ -66,56 +66,60 @@ interface Layout {
 const ipv4Layout: Layout = {
   addressBytes: 4,
   protocol: 23,
-  source: { address: 26, port: at("halfWordBehindHeader", 14) },
-  destination: { address: 30, port: at("halfWordBehindHeader", 16) },
+  source: { address: 26, port: loadAt("halfWordBehindHeader", 14) },
+  destination: { address: 30, port: loadAt("halfWordBehindHeader", 16) },
 }
 const ipv6Layout: Layout = {
   addressBytes: 16,
   protocol: 20,
-  source: { address: 22, port: at("halfWord", 54) },
-  destination: { address: 38, port: at("halfWord", 56) },
+  source: { address: 22, port: loadAt("halfWord", 54) },
+  destination: { address: 38, port: loadAt("halfWord", 56) },
 }
 
 /** Accepts packets from or to the speaker's own gossip socket. Other programs use the same port on other addresses. */
-function ifGossip(layout: Layout, gossip: CaptureFilter["gossip"], otherwise: string): readonly LabeledInstruction[] {
+function acceptGossip(
+  layout: Layout,
+  gossip: CaptureFilter["gossip"],
+  otherwise: string,
+): readonly LabeledInstruction[] {
   const bytes = gossip && parseAddressBytes(gossip.address)
   if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
   return [
     layout.source.port,
-    ifEqual(gossip.port, undefined, "to gossip port"),
+    jumpIfEqual(gossip.port, undefined, "to gossip port"),
     ...acceptIfEqual(bytes, layout.source.address, "from gossip address", "to gossip port"),
     { ...layout.destination.port, name: "to gossip port" },
-    ifEqual(gossip.port, undefined, otherwise),
+    jumpIfEqual(gossip.port, undefined, otherwise),
     ...acceptIfEqual(bytes, layout.destination.address, "to gossip address", otherwise),
   ]
 }
 
 /** Accepts gossip, and jumps to `source` for BGP and BFD. */
-const byPort = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
-  at("byte", layout.protocol),
-  ifEqual(tcp, "ports"),
-  ifEqual(udp, "ports", "refuse"),
-  at("byte", layout.protocol, "ports"),
-  ...ifGossip(layout, gossip, "routing"),
-  at("byte", layout.protocol, "routing"),
-  ifEqual(udp, "bfd"),
+const matchPorts = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+  loadAt("byte", layout.protocol),
+  jumpIfEqual(tcp, "ports"),
+  jumpIfEqual(udp, "ports", "refuse"),
+  loadAt("byte", layout.protocol, "ports"),
+  ...acceptGossip(layout, gossip, "routing"),
+  loadAt("byte", layout.protocol, "routing"),
+  jumpIfEqual(udp, "bfd"),
   layout.source.port,
-  ifEqual(bgpPort, "source"),
+  jumpIfEqual(bgpPort, "source"),
   layout.destination.port,
-  ifEqual(bgpPort, "source", "refuse"),
+  jumpIfEqual(bgpPort, "source", "refuse"),
   { ...layout.destination.port, name: "bfd" },
-  ...bfdPorts.map((port, i) => ifEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
+  ...bfdPorts.map((port, i) => jumpIfEqual(port, "source", i === bfdPorts.length - 1 ? "refuse" : undefined)),
 ]
 
-const ipv4Checks = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
-  at("halfWord", 12),
-  ifEqual(arp, "sender"),
-  ifEqual(ipv4, undefined, "refuse"),
+const buildIpv4Program = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+  loadAt("halfWord", 12),
+  jumpIfEqual(arp, "sender"),
+  jumpIfEqual(ipv4, undefined, "refuse"),
   // Only the first fragment has ports.
-  at("halfWord", 20),
+  loadAt("halfWord", 20),
   { code: 0x45, operand: 0x1fff, yes: "refuse" },
   headerLength,
-  ...byPort(ipv4Layout, gossip),
+  ...matchPorts(ipv4Layout, gossip),
   ...acceptIfEqual(bytes, 26, "source", "destination"),
   ...acceptIfEqual(bytes, 30, "destination", "refuse"),
   ...acceptIfEqual(bytes, 28, "sender", "target"),
@@ -124,23 +128,23 @@ const ipv4Checks = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonl
 ]
 
 /** Builds the IPv6 filter, including Neighbor Discovery (RFC 4861 §4). Extension headers are not supported. */
-const ipv6Checks = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
-  at("halfWord", 12),
-  ifEqual(ipv6, undefined, "refuse"),
-  at("byte", 20),
-  ifEqual(icmpv6, "icmpv6"),
-  ...byPort(ipv6Layout, gossip),
-  at("byte", 54, "icmpv6"),
-  ...[133, 134].map((type) => ifEqual(type, "source")),
-  ifEqual(135, "target"),
-  ifEqual(136, "target", "refuse"),
+const buildIpv6Program = (bytes: Uint8Array, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
+  loadAt("halfWord", 12),
+  jumpIfEqual(ipv6, undefined, "refuse"),
+  loadAt("byte", 20),
+  jumpIfEqual(icmpv6, "icmpv6"),
+  ...matchPorts(ipv6Layout, gossip),
+  loadAt("byte", 54, "icmpv6"),
+  ...[133, 134].map((type) => jumpIfEqual(type, "source")),
+  jumpIfEqual(135, "target"),
+  jumpIfEqual(136, "target", "refuse"),
   ...acceptIfEqual(bytes, 62, "target", "source"),
   ...acceptIfEqual(bytes, 22, "source", "destination"),
   ...acceptIfEqual(bytes, 38, "destination", "refuse"),
   ...end,
 ]
 
-function link(rows: readonly LabeledInstruction[]): Buffer {
+function resolveLabels(rows: readonly LabeledInstruction[]): Buffer {
   const places = new Map(rows.flatMap(({ name }, i) => (name === undefined ? [] : [[name, i] as const])))
   const jump = (name: string | undefined, from: number): number =>
     name === undefined ? 0 : (places.get(name) ?? Number.NaN) - from - 1

@@ -29,14 +29,14 @@ export interface HostNetworkReader {
 export const hostNetworkReader: HostNetworkReader = {
   settings(interfaceName) {
     try {
-      const larger = (name: string) => Math.max(setting("all", name), setting(interfaceName, name))
+      const readEffective = (name: string) => Math.max(readSysctl("all", name), readSysctl(interfaceName, name))
       return {
         ok: true,
         value: {
-          arpIgnore: larger("arp_ignore"),
-          arpAnnounce: larger("arp_announce"),
-          rpFilter: larger("rp_filter"),
-          proxyArp: larger("proxy_arp") > 0,
+          arpIgnore: readEffective("arp_ignore"),
+          arpAnnounce: readEffective("arp_announce"),
+          rpFilter: readEffective("rp_filter"),
+          proxyArp: readEffective("proxy_arp") > 0,
         },
       }
     } catch (error) {
@@ -66,7 +66,7 @@ export const hostNetworkReader: HostNetworkReader = {
 const anyProtocol = 0
 
 /** Reads an IPv4 sysctl. See ip-sysctl.rst in the kernel's documentation. */
-const setting = (interfaceName: string, name: string): number =>
+const readSysctl = (interfaceName: string, name: string): number =>
   Number(readFileSync(`/proc/sys/net/ipv4/conf/${interfaceName}/${name}`, "utf8"))
 
 /**

@@ -3,13 +3,15 @@ import { addressFamily } from "./linux.ts"
 
 /** Parses an IP address into 4 or 16 bytes. Returns undefined if it is invalid or has a zone. */
 export function parseAddressBytes(text: string): Uint8Array | undefined {
-  const four = text.split(".")
+  const octets = text.split(".")
   if (!text.includes(":")) {
-    const bytes = Uint8Array.from(four, Number)
-    return four.length === 4 && four.every((part) => /^\d{1,3}$/.test(part) && Number(part) < 256) ? bytes : undefined
+    const bytes = Uint8Array.from(octets, Number)
+    return octets.length === 4 && octets.every((part) => /^\d{1,3}$/.test(part) && Number(part) < 256)
+      ? bytes
+      : undefined
   }
   const parsed = text.includes("%") ? undefined : SocketAddress.parse(`[${text}]:0`)
-  return parsed?.family === "ipv6" ? expanded(parsed.address) : undefined
+  return parsed?.family === "ipv6" ? parseCanonicalIpv6(parsed.address) : undefined
 }
 
 /** Formats 4 or 16 bytes as a canonical IP address. */
@@ -21,15 +23,15 @@ export function formatAddress(bytes: Uint8Array): string {
 }
 
 /** Converts a canonical IPv6 address, which may end in a dotted quad, to bytes. */
-function expanded(address: string): Uint8Array {
+function parseCanonicalIpv6(address: string): Uint8Array {
   const plain = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_all, ...quad: string[]) => {
     const [a = 0, b = 0, c = 0, d = 0] = quad.slice(0, 4).map(Number)
     return `${((a << 8) | b).toString(16)}:${((c << 8) | d).toString(16)}`
   })
   const [head = "", tail] = plain.split("::")
-  const groupsIn = (part: string): number[] =>
+  const parseGroups = (part: string): number[] =>
     part === "" ? [] : part.split(":").map((group) => Number.parseInt(group, 16))
-  const [left, right] = [groupsIn(head), groupsIn(tail ?? "")]
+  const [left, right] = [parseGroups(head), parseGroups(tail ?? "")]
   const groups = [...left, ...Array.from({ length: 8 - left.length - right.length }, () => 0), ...right]
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]))
 }

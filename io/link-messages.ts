@@ -52,14 +52,14 @@ export function withIcmpv6Socket(
     if (!loop.ok) return loop
     return use({
       bindTo(address) {
-        const at = onLink(address, index)
+        const at = encodeScopedAddress(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
         return result < 0
           ? toPlainSyscallFailure(`sending from ${address} on interface "${device}"`, result)
           : syscallSuccess
       },
       send(bytes, to) {
-        const at = onLink(to, index)
+        const at = encodeScopedAddress(to, index)
         const result =
           at === undefined ? errno.invalid : transmitTo(fd, bytes, bytes.length, messageFlag.noSignal, at, at.length)
         return result < 0
@@ -72,7 +72,7 @@ export function withIcmpv6Socket(
   }
 }
 
-function onLink(address: string, index: number): Uint8Array | undefined {
+function encodeScopedAddress(address: string, index: number): Uint8Array | undefined {
   const bytes = encodeSocketAddress(address, 0)
   if (bytes !== undefined) new DataView(bytes.buffer, bytes.byteOffset).setUint32(24, index, true)
   return bytes

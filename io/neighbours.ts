@@ -21,14 +21,14 @@ const neighbourLength = 12
 
 /** Lists neighbor entries of one address family, or of both. */
 export function listNeighbours(
-  of: "ipv4" | "ipv6" | undefined,
+  family: "ipv4" | "ipv6" | undefined,
   limit?: number,
 ): SyscallResult<readonly KernelNeighbour[]> {
   const request = Buffer.alloc(headerLength + neighbourLength)
   request.writeUInt32LE(request.length, 0)
   request.writeUInt16LE(netlinkType.getNeighbour, 4)
   request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
-  request.writeUInt8(of === undefined ? 0 : addressFamily[of], headerLength)
+  request.writeUInt8(family === undefined ? 0 : addressFamily[family], headerLength)
   return withNetlinkSocket((fd) =>
     dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit),
   )

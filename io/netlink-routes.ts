@@ -51,9 +51,9 @@ export function encodeRouteRequest(
   { table, prefix, metric, nextHops }: KernelRoute,
   protocol: number,
 ): Uint8Array | undefined {
-  const to = prefixBytes(prefix)
+  const to = parsePrefixBytes(prefix)
   if (to === undefined) return undefined
-  const hops = nextHops.flatMap((hop) => hopAttributes(hop, to.family) ?? [])
+  const hops = nextHops.flatMap((hop) => encodeGateway(hop, to.family) ?? [])
   if (hops.length < nextHops.length || (action === "set" && hops.length === 0)) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(to.family, 0)
@@ -62,22 +62,22 @@ export function encodeRouteRequest(
   body.writeUInt8(protocol, 5)
   body.writeUInt8(action === "set" ? routeType.unicast : 0, 7)
   const attributes = [
-    ...(to.length === 0 ? [] : [attribute(routeAttribute.destination, to.bytes)]),
-    attribute(routeAttribute.table, number(table)),
-    attribute(routeAttribute.priority, number(metric)),
-    ...(action === "remove" ? [] : nextHopAttributes(nextHops, hops)),
+    ...(to.length === 0 ? [] : [encodeAttribute(routeAttribute.destination, to.bytes)]),
+    encodeAttribute(routeAttribute.table, encodeNumber(table)),
+    encodeAttribute(routeAttribute.priority, encodeNumber(metric)),
+    ...(action === "remove" ? [] : encodeNextHops(nextHops, hops)),
   ]
   const flags = netlinkFlag.create | netlinkFlag.replace
   return action === "set"
-    ? message(netlinkType.newRoute, flags, [body, ...attributes])
-    : message(netlinkType.delRoute, 0, [body, ...attributes])
+    ? encodeMessage(netlinkType.newRoute, flags, [body, ...attributes])
+    : encodeMessage(netlinkType.delRoute, 0, [body, ...attributes])
 }
 
-function nextHopAttributes(nextHops: readonly KernelNextHop[], hops: readonly Buffer[]): readonly Buffer[] {
+function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffer[]): readonly Buffer[] {
   const [first] = nextHops
   const [only] = hops
   if (hops.length === 1 && only !== undefined && first !== undefined) {
-    return [only, attribute(routeAttribute.outInterface, number(first.interfaceIndex))]
+    return [only, encodeAttribute(routeAttribute.outInterface, encodeNumber(first.interfaceIndex))]
   }
   const entries = hops.map((hop, i) => {
     const head = Buffer.alloc(hopLength)
@@ -85,18 +85,18 @@ function nextHopAttributes(nextHops: readonly KernelNextHop[], hops: readonly Bu
     head.writeInt32LE(nextHops[i]?.interfaceIndex ?? 0, 4)
     return Buffer.concat([head, hop])
   })
-  return [attribute(routeAttribute.multipath, Buffer.concat(entries))]
+  return [encodeAttribute(routeAttribute.multipath, Buffer.concat(entries))]
 }
 
-function hopAttributes({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
+function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
   const bytes = parseAddressBytes(gateway)
   if (bytes === undefined) return undefined
   const hopFamily = bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6
-  if (hopFamily === routeFamily) return attribute(routeAttribute.gateway, bytes)
+  if (hopFamily === routeFamily) return encodeAttribute(routeAttribute.gateway, bytes)
   const via = Buffer.alloc(2 + bytes.length)
   via.writeUInt16LE(hopFamily, 0)
   via.set(bytes, 2)
-  return attribute(routeAttribute.via, via)
+  return encodeAttribute(routeAttribute.via, via)
 }
 
 /** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
@@ -105,7 +105,7 @@ export function encodeRuleRequest(
   { from, table, priority, suppressPrefixLength }: KernelRule,
   protocol: number,
 ): Uint8Array | undefined {
-  const source = prefixBytes(from)
+  const source = parsePrefixBytes(from)
   if (source === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(source.family, 0)
@@ -114,31 +114,31 @@ export function encodeRuleRequest(
   body.writeUInt8(ruleAction.toTable, 7)
   const parts = [
     body,
-    ...(source.length === 0 ? [] : [attribute(ruleAttribute.source, source.bytes)]),
-    attribute(ruleAttribute.priority, number(priority)),
-    attribute(ruleAttribute.table, number(table)),
-    attribute(ruleAttribute.protocol, Uint8Array.of(protocol)),
+    ...(source.length === 0 ? [] : [encodeAttribute(ruleAttribute.source, source.bytes)]),
+    encodeAttribute(ruleAttribute.priority, encodeNumber(priority)),
+    encodeAttribute(ruleAttribute.table, encodeNumber(table)),
+    encodeAttribute(ruleAttribute.protocol, Uint8Array.of(protocol)),
     ...(suppressPrefixLength === undefined
       ? []
-      : [attribute(ruleAttribute.suppressPrefixLength, number(suppressPrefixLength))]),
+      : [encodeAttribute(ruleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
   ]
   return action === "set"
-    ? message(netlinkType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
-    : message(netlinkType.delRule, 0, parts)
+    ? encodeMessage(netlinkType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
+    : encodeMessage(netlinkType.delRule, 0, parts)
 }
 
 /** Encodes a dump request for the routes of one family and protocol. Kernels before 4.20 ignore the protocol. */
-export function encodeRouteDump(of: number, protocol: number): Uint8Array {
+export function encodeRouteDump(family: number, protocol: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
-  body.writeUInt8(of, 0)
+  body.writeUInt8(family, 0)
   body.writeUInt8(protocol, 5)
-  return message(netlinkType.getRoute, netlinkFlag.dump, [body])
+  return encodeMessage(netlinkType.getRoute, netlinkFlag.dump, [body])
 }
 
-export function encodeRuleDump(of: number): Uint8Array {
+export function encodeRuleDump(family: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
-  body.writeUInt8(of, 0)
-  return message(netlinkType.getRule, netlinkFlag.dump, [body])
+  body.writeUInt8(family, 0)
+  return encodeMessage(netlinkType.getRule, netlinkFlag.dump, [body])
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
@@ -148,9 +148,10 @@ export function encodeRouteLookup(address: string, interfaceIndex: number | unde
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(bytes.length * 8, 1)
-  const parts = [body, attribute(routeAttribute.destination, bytes)]
-  if (interfaceIndex !== undefined) parts.push(attribute(routeAttribute.outInterface, number(interfaceIndex)))
-  return message(netlinkType.getRoute, 0, parts)
+  const parts = [body, encodeAttribute(routeAttribute.destination, bytes)]
+  if (interfaceIndex !== undefined)
+    parts.push(encodeAttribute(routeAttribute.outInterface, encodeNumber(interfaceIndex)))
+  return encodeMessage(netlinkType.getRoute, 0, parts)
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
@@ -161,11 +162,11 @@ export function encodeInputRouteLookup(from: string, to: string, interfaceIndex:
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(source.length * 8, 1)
   body.writeUInt8(source.length * 8, 2)
-  return message(netlinkType.getRoute, 0, [
+  return encodeMessage(netlinkType.getRoute, 0, [
     body,
-    attribute(routeAttribute.destination, destination),
-    attribute(routeAttribute.source, source),
-    attribute(routeAttribute.inInterface, number(interfaceIndex)),
+    encodeAttribute(routeAttribute.destination, destination),
+    encodeAttribute(routeAttribute.source, source),
+    encodeAttribute(routeAttribute.inInterface, encodeNumber(interfaceIndex)),
   ])
 }
 
@@ -196,20 +197,20 @@ export interface DecodedRoute extends KernelRoute {
 /** Decodes an rtmsg, without next hops that lack a gateway. Returns undefined if it is truncated or not an IP route. */
 export function decodeRoute(body: DataView): DecodedRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
-  const of = body.getUint8(0)
-  if (of !== addressFamily.ipv4 && of !== addressFamily.ipv6) return undefined
+  const family = body.getUint8(0)
+  if (family !== addressFamily.ipv4 && family !== addressFamily.ipv6) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const prefix = prefixText(of, body.getUint8(1), attributes.get(routeAttribute.destination))
+  const prefix = formatPrefix(family, body.getUint8(1), attributes.get(routeAttribute.destination))
   if (prefix === undefined) return undefined
   const multipath = attributes.get(routeAttribute.multipath)
-  const gateway = gatewayIn(attributes)
-  const interfaceIndex = numberIn(attributes.get(routeAttribute.outInterface))
+  const gateway = decodeGateway(attributes)
+  const interfaceIndex = decodeNumber(attributes.get(routeAttribute.outInterface))
   const single = gateway === undefined || interfaceIndex === undefined ? [] : [{ gateway, interfaceIndex }]
   return {
-    table: numberIn(attributes.get(routeAttribute.table)) ?? body.getUint8(4),
+    table: decodeNumber(attributes.get(routeAttribute.table)) ?? body.getUint8(4),
     prefix,
-    metric: numberIn(attributes.get(routeAttribute.priority)) ?? 0,
-    nextHops: multipath === undefined ? single : hopsIn(multipath),
+    metric: decodeNumber(attributes.get(routeAttribute.priority)) ?? 0,
+    nextHops: multipath === undefined ? single : decodeMultipath(multipath),
     protocol: body.getUint8(5),
     type: body.getUint8(7),
   }
@@ -219,23 +220,23 @@ export function decodeRoute(body: DataView): DecodedRoute | undefined {
 export const readOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined
-    : numberIn(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
+    : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
 
-function hopsIn(bytes: Uint8Array): readonly KernelNextHop[] {
+function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const hops: KernelNextHop[] = []
   for (let at = 0; at + hopLength <= view.byteLength; ) {
     const length = view.getUint16(at, true)
     if (length < hopLength || at + length > view.byteLength) break
-    const one = new DataView(view.buffer, view.byteOffset + at, length)
-    const gateway = gatewayIn(decodeNetlinkAttributes(one, hopLength))
+    const hopView = new DataView(view.buffer, view.byteOffset + at, length)
+    const gateway = decodeGateway(decodeNetlinkAttributes(hopView, hopLength))
     if (gateway !== undefined) hops.push({ gateway, interfaceIndex: view.getInt32(at + 4, true) })
     at += (length + 3) & ~3
   }
   return hops
 }
 
-function gatewayIn(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
+function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
   const plain = attributes.get(routeAttribute.gateway)
   const bytes = plain ?? attributes.get(routeAttribute.via)?.subarray(2)
   return bytes?.length === 4 || bytes?.length === 16 ? formatAddress(bytes) : undefined
@@ -245,26 +246,26 @@ function gatewayIn(attributes: ReadonlyMap<number, Uint8Array>): string | undefi
 export function decodeRule(body: DataView): (KernelRule & { readonly protocol: number }) | undefined {
   if (body.byteLength < bodyLength || body.getUint8(7) !== ruleAction.toTable) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const from = prefixText(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
+  const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
   if (from === undefined) return undefined
-  const suppress = numberIn(attributes.get(ruleAttribute.suppressPrefixLength))
+  const suppress = decodeNumber(attributes.get(ruleAttribute.suppressPrefixLength))
   return omitUndefined({
     from,
-    table: numberIn(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
-    priority: numberIn(attributes.get(ruleAttribute.priority)) ?? 0,
+    table: decodeNumber(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
+    priority: decodeNumber(attributes.get(ruleAttribute.priority)) ?? 0,
     protocol: attributes.get(ruleAttribute.protocol)?.[0] ?? 0,
     // The kernel reports an unset value as 0xffffffff.
     suppressPrefixLength: suppress === 0xffff_ffff ? undefined : suppress,
   })
 }
 
-function prefixText(of: number, length: number, bytes: Uint8Array | undefined): string | undefined {
-  const octets = of === addressFamily.ipv4 ? 4 : of === addressFamily.ipv6 ? 16 : 0
+function formatPrefix(family: number, length: number, bytes: Uint8Array | undefined): string | undefined {
+  const octets = family === addressFamily.ipv4 ? 4 : family === addressFamily.ipv6 ? 16 : 0
   if (octets === 0 || length > octets * 8 || (bytes !== undefined && bytes.length !== octets)) return undefined
   return `${formatAddress(bytes ?? new Uint8Array(octets))}/${length}`
 }
 
-function prefixBytes(text: string): { family: number; length: number; bytes: Uint8Array } | undefined {
+function parsePrefixBytes(text: string): { family: number; length: number; bytes: Uint8Array } | undefined {
   const [address = "", bits = ""] = text.split("/")
   const bytes = parseAddressBytes(address)
   const length = /^\d{1,3}$/.test(bits) ? Number(bits) : Number.POSITIVE_INFINITY
@@ -272,7 +273,7 @@ function prefixBytes(text: string): { family: number; length: number; bytes: Uin
   return { family: bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, length, bytes }
 }
 
-function attribute(type: number, payload: Uint8Array): Buffer {
+function encodeAttribute(type: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.alloc((4 + payload.length + 3) & ~3)
   bytes.writeUInt16LE(4 + payload.length, 0)
   bytes.writeUInt16LE(type, 2)
@@ -280,16 +281,16 @@ function attribute(type: number, payload: Uint8Array): Buffer {
   return bytes
 }
 
-function number(value: number): Buffer {
+function encodeNumber(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32LE(value, 0)
   return bytes
 }
 
-const numberIn = (bytes: Uint8Array | undefined): number | undefined =>
+const decodeNumber = (bytes: Uint8Array | undefined): number | undefined =>
   bytes?.length === 4 ? Buffer.from(bytes).readUInt32LE(0) : undefined
 
-function message(type: number, flags: number, parts: readonly Uint8Array[]): Buffer {
+function encodeMessage(type: number, flags: number, parts: readonly Uint8Array[]): Buffer {
   const bytes = Buffer.concat([Buffer.alloc(headerLength), ...parts])
   bytes.writeUInt32LE(bytes.length, 0)
   bytes.writeUInt16LE(type, 4)
@@ -299,8 +300,8 @@ function message(type: number, flags: number, parts: readonly Uint8Array[]): Buf
 }
 
 /** Sets the sequence number of a request in place, and returns the request. */
-export function setSequenceNumber(request: Uint8Array, number: number): Uint8Array {
-  new DataView(request.buffer, request.byteOffset).setUint32(8, number, true)
+export function setSequenceNumber(request: Uint8Array, sequenceNumber: number): Uint8Array {
+  new DataView(request.buffer, request.byteOffset).setUint32(8, sequenceNumber, true)
   return request
 }
 

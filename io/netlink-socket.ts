@@ -63,8 +63,8 @@ export function dumpNetlink<T>(
     let left = limit
     const found = readResponse(fd, (message) => !isDump || message.type === netlinkType.done || --left <= 0, subject)
     if (!found.ok) return found
-    const changed = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
-    if (changed && attempt < attempts && left > 0) continue
+    const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
+    if (wasInterrupted && attempt < attempts && left > 0) continue
     const failed = found.value.find((message) => message.type === netlinkType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
@@ -94,7 +94,7 @@ export function queryNetlink(
 /** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
 function readResponse(
   fd: number,
-  last: (message: NetlinkMessage) => boolean,
+  isLast: (message: NetlinkMessage) => boolean,
   subject: string,
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
@@ -104,7 +104,7 @@ function readResponse(
     if (length < 0) return toPlainSyscallFailure(`reading ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
-      if (last(message) || message.type === netlinkType.error) return { ok: true, value: all }
+      if (isLast(message) || message.type === netlinkType.error) return { ok: true, value: all }
     }
   }
 }

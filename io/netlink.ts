@@ -13,7 +13,7 @@ export interface NetlinkMessage {
 const headerLength = 16
 const linkLength = 16
 const addressLength = 8
-const aligned = (length: number): number => (length + 3) & ~3
+const align = (length: number): number => (length + 3) & ~3
 
 /** Encodes a dump request for all links or addresses. */
 export function encodeDumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
@@ -50,7 +50,7 @@ export function splitNetlinkMessages(datagram: Uint8Array): NetlinkMessage[] {
       flags: view.getUint16(at + 6, true),
       body: new DataView(view.buffer, view.byteOffset + at + headerLength, length - headerLength),
     })
-    at += aligned(length)
+    at += align(length)
   }
   return messages
 }
@@ -112,7 +112,7 @@ export interface LinkAddress {
 export function decodeAddress(body: DataView): LinkAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
-  const address = textOf(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
+  const address = formatLinkAddress(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
   if (address === undefined) return undefined
   const wide = attributes.get(addressAttribute.flags)
   const flags = wide?.length === 4 ? Buffer.from(wide).readUInt32LE(0) : body.getUint8(2)
@@ -131,12 +131,12 @@ export function decodeNetlinkAttributes(body: DataView, from: number): Map<numbe
     const length = body.getUint16(at, true)
     if (length < 4 || at + length > body.byteLength) break
     found.set(body.getUint16(at + 2, true) & 0x3fff, new Uint8Array(body.buffer, body.byteOffset + at + 4, length - 4))
-    at += aligned(length)
+    at += align(length)
   }
   return found
 }
 
-function textOf(bytes: Uint8Array | undefined): string | undefined {
+function formatLinkAddress(bytes: Uint8Array | undefined): string | undefined {
   if (bytes?.length === 4) return bytes.join(".")
   if (bytes?.length !== 16) return undefined
   return stringifyIp({ number: BigInt(`0x${Buffer.from(bytes).toString("hex")}`), version: 6 })

@@ -43,7 +43,7 @@ const arpClaims: readonly BpfInstruction[] = [
 ]
 
 /** Accepts ICMPv6 messages of this type with hop limit 255 (RFC 4861 §7.1.1, §7.1.2). */
-const neighbourDiscovery = (type: number): readonly BpfInstruction[] => [
+const buildNdpFilter = (type: number): readonly BpfInstruction[] => [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 7, 0x86dd],
   [byteAt, 0, 0, 20],
@@ -133,7 +133,7 @@ const otherHost = 3
  * Drops frames that a socket on `eth0` receives although they belong to another segment or host: frames of upper devices such as
  * `eth0.100`, and PACKET_OTHERHOST frames. The kernel gives that type to a frame of an unknown VLAN, and removes its tag.
  */
-const onlyOf = (interfaceIndex: number): readonly BpfInstruction[] => [
+const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[] => [
   [wordAt, 0, 0, interfaceIndexOffset],
   [jumpIfEqual, 0, 2, interfaceIndex],
   [wordAt, 0, 0, packetTypeOffset],
@@ -144,8 +144,8 @@ const onlyOf = (interfaceIndex: number): readonly BpfInstruction[] => [
 const filters = {
   arp: arpRequests,
   "arp-claim": arpClaims,
-  "neighbour-solicitation": neighbourDiscovery(135),
-  "neighbour-advertisement": neighbourDiscovery(136),
+  "neighbour-solicitation": buildNdpFilter(135),
+  "neighbour-advertisement": buildNdpFilter(136),
   // The socket is bound to the EtherType.
   heartbeat: [accept],
   bfd,
@@ -156,7 +156,7 @@ const filters = {
 export type FrameKind = keyof typeof filters
 
 export const buildFilterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
-  assembleBpf([...onlyOf(interfaceIndex), ...filters[frames]])
+  assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[frames]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)

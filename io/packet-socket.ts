@@ -52,10 +52,10 @@ export class PacketSocket {
   readonly #on: PacketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
-  readonly #closed: (socket: PacketSocket) => void
+  readonly #onClosed: (socket: PacketSocket) => void
   readonly #in = new Uint8Array(maxFrameBytes)
   readonly #out = new Uint8Array(maxFrameBytes)
-  #open = true
+  #isOpen = true
 
   /** Do not call this directly. Use `openPacketSocket`. */
   constructor(
@@ -63,19 +63,19 @@ export class PacketSocket {
     interfaceIndex: number,
     loop: PollLoop,
     on: PacketHandlers,
-    closed: (socket: PacketSocket) => void,
+    onClosed: (socket: PacketSocket) => void,
   ) {
     this.#fd = fd
     this.interfaceIndex = interfaceIndex
     this.#loop = loop
     this.#on = on
-    this.#closed = closed
+    this.#onClosed = onClosed
     this.#memberships = new MulticastMemberships(fd, interfaceIndex, loop)
     this.#unwatch = loop.add(fd, () => this.#read())
   }
 
   send(frame: Uint8Array): SyscallResult<void> {
-    if (!this.#open) return toSyscallFailure("sending a frame", errno.noDevice)
+    if (!this.#isOpen) return toSyscallFailure("sending a frame", errno.noDevice)
     if (frame.length > maxFrameBytes) return toSyscallFailure("sending a frame", errno.messageSize)
     // Reuse one buffer. V8 would otherwise move each small array off its heap for the system call.
     this.#out.set(frame)
@@ -85,32 +85,32 @@ export class PacketSocket {
 
   /** Joins an Ethernet multicast group. Idempotent. */
   joinGroup(mac: Uint8Array): SyscallResult<void> {
-    return this.#open ? this.#memberships.join(mac) : toSyscallFailure("joining a group", errno.noDevice)
+    return this.#isOpen ? this.#memberships.join(mac) : toSyscallFailure("joining a group", errno.noDevice)
   }
 
   leaveGroup(mac: Uint8Array): void {
-    if (this.#open) this.#memberships.leave(mac)
+    if (this.#isOpen) this.#memberships.leave(mac)
   }
 
   close(): void {
-    if (!this.#open) return
-    this.#open = false
+    if (!this.#isOpen) return
+    this.#isOpen = false
     this.#unwatch()
     this.#memberships.close()
     this.#loop.descriptors.closeInBackground(this.#fd)
-    this.#closed(this)
+    this.#onClosed(this)
   }
 
   /** Closes the socket and reports ENODEV. A recreated interface needs a new socket. */
   onInterfaceRemoved(): void {
-    if (!this.#open) return
+    if (!this.#isOpen) return
     this.close()
     this.#on.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
   }
 
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
   #read(): void {
-    for (let i = 0; i < maxFramesPerRead && this.#open; i++) {
+    for (let i = 0; i < maxFramesPerRead && this.#isOpen; i++) {
       const length = receive(this.#fd, this.#in, maxFrameBytes, messageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#on.frame(this.#in.subarray(0, length))
@@ -121,14 +121,14 @@ export class PacketSocket {
 }
 
 /**
- * Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `closed` is called
+ * Opens a packet socket, which receives nothing until its filter is attached. Needs CAP_NET_RAW. `onClosed` is called
  * once.
  */
 export function openPacketSocket(
   loop: PollLoop,
   at: PacketFilter | CaptureFilter,
   on: PacketHandlers,
-  closed: (socket: PacketSocket) => void,
+  onClosed: (socket: PacketSocket) => void,
 ): SyscallResult<PacketSocket> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.packet, type, 0)
@@ -142,7 +142,7 @@ export function openPacketSocket(
         setReceiveMode(fd, at) ??
         bindTo(fd, at.interfaceIndex, etherTypeOf[at.frames]))
       : (attachFilter(fd, compileCaptureFilter(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))
-  if (failed === undefined) return { ok: true, value: new PacketSocket(fd, at.interfaceIndex, loop, on, closed) }
+  if (failed === undefined) return { ok: true, value: new PacketSocket(fd, at.interfaceIndex, loop, on, onClosed) }
   loop.descriptors.close(fd)
   return failed
 }

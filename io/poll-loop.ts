@@ -10,7 +10,7 @@ export type Cancel = () => void
 interface Entry {
   readonly fd: number
   readonly ready: () => void
-  live: boolean
+  isLive: boolean
 }
 interface Timer {
   readonly atMs: number
@@ -45,7 +45,7 @@ export class PollLoop {
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
   #overflow: PollSet | undefined
-  #running = false
+  #isRunning = false
 
   constructor(descriptors: DescriptorTable) {
     this.descriptors = descriptors
@@ -88,26 +88,26 @@ export class PollLoop {
   }
 
   #addPolled(fd: number, ready: () => void): Cancel {
-    const entry = { fd, ready, live: true }
+    const entry = { fd, ready, isLive: true }
     this.#entries = [...this.#entries, entry]
     this.#layOut()
     return () => {
-      if (!entry.live) return
-      entry.live = false
+      if (!entry.isLive) return
+      entry.isLive = false
       this.#entries = this.#entries.filter((other) => other !== entry)
       this.#layOut()
     }
   }
 
   start(): void {
-    if (this.#running) return
-    this.#running = true
+    if (this.#isRunning) return
+    this.#isRunning = true
     setImmediate(this.#run)
   }
 
   /** Stops the loop, so that it no longer keeps the thread alive. */
   stop(): void {
-    this.#running = false
+    this.#isRunning = false
   }
 
   /**
@@ -115,7 +115,7 @@ export class PollLoop {
    * packet. An exception in a callback ends the thread.
    */
   readonly #run = (): void => {
-    if (!this.#running) return
+    if (!this.#isRunning) return
     const endMs = performance.now() + maxWaitMs
     while (this.#pollOnce() && performance.now() < endMs);
     setImmediate(this.#run)
@@ -128,16 +128,16 @@ export class PollLoop {
     const events = this.#events
     const ready = poll(this.#pollEntries, entries.length + 1, this.#timeout, null)
     if (ready < 0 && ready !== errno.intr) throw new Error(toSystemError("waiting for packets", ready).message)
-    const woken = events[entryShorts - 1] !== 0
+    const wasWoken = events[entryShorts - 1] !== 0
     if (ready > 0) {
       for (let i = 0; i < entries.length; i++) {
         const entry = entries[i]
-        if (entry?.live === true && events[(i + 2) * entryShorts - 1] !== 0) entry.ready()
+        if (entry?.isLive === true && events[(i + 2) * entryShorts - 1] !== 0) entry.ready()
       }
     }
-    const settled = this.#runDue()
-    const immediates = this.#runImmediates()
-    return settled && !woken && !immediates && this.#immediates.length === 0 && this.#running
+    const isSettled = this.#runDue()
+    const hasRunImmediates = this.#runImmediates()
+    return isSettled && !wasWoken && !hasRunImmediates && this.#immediates.length === 0 && this.#isRunning
   }
 
   #setTimeout(): void {
@@ -154,12 +154,12 @@ export class PollLoop {
     const first = this.#timers[0]
     if (first === undefined) return true
     const nowMs = performance.now()
-    let settled = true
+    let isSettled = true
     for (let next = this.#timers[0]; next !== undefined && next.atMs <= nowMs; next = this.#timers[0]) {
       this.#timers.shift()
-      if (next.run() !== "settled") settled = false
+      if (next.run() !== "settled") isSettled = false
     }
-    return settled
+    return isSettled
   }
 
   #runImmediates(): boolean {

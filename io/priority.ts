@@ -16,7 +16,7 @@ const lowLoadSeconds = 10
 const maxRunSeconds = 10
 
 export interface PriorityChange {
-  readonly realTime: boolean
+  readonly isRealTime: boolean
   /** The share of a core that the thread used in the last second. */
   readonly share: number
 }
@@ -30,9 +30,9 @@ export interface PriorityChange {
  */
 export class ThreadPriority {
   readonly #timers: PollLoop["timers"]
-  readonly #changed: (change: PriorityChange) => void
+  readonly #onChange: (change: PriorityChange) => void
   #cancelCheck: Cancel | undefined
-  #realTime = false
+  #isRealTime = false
   #usedMs = 0
   #checkedMs = 0
   #lowLoadSeconds = 0
@@ -40,10 +40,10 @@ export class ThreadPriority {
   constructor(
     timers: PollLoop["timers"],
     /** Called when the thread is demoted or promoted for its CPU use. */
-    changed: (change: PriorityChange) => void,
+    onChange: (change: PriorityChange) => void,
   ) {
     this.#timers = timers
-    this.#changed = changed
+    this.#onChange = onChange
   }
 
   /** Requests real-time priority. Without CAP_SYS_NICE, it returns EPERM and the priority is unchanged. */
@@ -59,42 +59,42 @@ export class ThreadPriority {
   rest(): void {
     this.#cancelCheck?.()
     this.#cancelCheck = undefined
-    if (this.#realTime) this.#setPolicy(false)
+    if (this.#isRealTime) this.#setPolicy(false)
   }
 
-  #setPolicy(realTime: boolean): SyscallResult<void> {
-    if (realTime) {
+  #setPolicy(isRealTime: boolean): SyscallResult<void> {
+    if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
       const limited = setLimit(rlimitRttime, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("limiting real-time priority", limited)
     }
-    const [policy, priority] = realTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
+    const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
     if (result < 0) return toSyscallFailure("requesting real-time priority", result)
-    this.#realTime = realTime
+    this.#isRealTime = isRealTime
     return syscallSuccess
   }
 
   #scheduleCheck(): void {
-    this.#usedMs = usedMs()
+    this.#usedMs = readCpuTimeMs()
     this.#checkedMs = performance.now()
     this.#cancelCheck = this.#timers.after(secondMs, () => this.#checkCpuUse())
   }
 
   /** Checks the CPU use. Returns "settled" if the loop need not yield to Node. */
   #checkCpuUse(): "settled" | undefined {
-    const share = (usedMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
+    const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
     this.#lowLoadSeconds = share > maxCpuShare ? 0 : this.#lowLoadSeconds + 1
-    const deserved = this.#realTime ? share <= maxCpuShare : this.#lowLoadSeconds >= lowLoadSeconds
-    const isChanged = deserved !== this.#realTime && this.#setPolicy(deserved).ok
-    if (isChanged) this.#changed({ realTime: deserved, share })
+    const shouldBeRealTime = this.#isRealTime ? share <= maxCpuShare : this.#lowLoadSeconds >= lowLoadSeconds
+    const isChanged = shouldBeRealTime !== this.#isRealTime && this.#setPolicy(shouldBeRealTime).ok
+    if (isChanged) this.#onChange({ isRealTime: shouldBeRealTime, share })
     this.#scheduleCheck()
     return isChanged ? undefined : "settled"
   }
 }
 
 /** Returns the CPU time of the calling thread. */
-function usedMs(): number {
+function readCpuTimeMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1000
 }

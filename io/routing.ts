@@ -64,13 +64,14 @@ function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> 
     enableStrictChecking(fd)
     const routes: KernelRoute[] = []
     const rules: KernelRule[] = []
-    for (const one of [addressFamily.ipv4, addressFamily.ipv6]) {
-      const someRoutes = dumpNetlink(fd, encodeRouteDump(one, protocol), netlinkType.newRoute, decodeRoute)
-      if (!someRoutes.ok) return someRoutes
-      const someRules = dumpNetlink(fd, encodeRuleDump(one), netlinkType.newRule, decodeRule)
-      if (!someRules.ok) return someRules
-      for (const { protocol: by, type: _, ...route } of someRoutes.value) if (by === protocol) routes.push(route)
-      for (const { protocol: by, ...rule } of someRules.value) if (by === protocol) rules.push(rule)
+    for (const family of [addressFamily.ipv4, addressFamily.ipv6]) {
+      const familyRoutes = dumpNetlink(fd, encodeRouteDump(family, protocol), netlinkType.newRoute, decodeRoute)
+      if (!familyRoutes.ok) return familyRoutes
+      const familyRules = dumpNetlink(fd, encodeRuleDump(family), netlinkType.newRule, decodeRule)
+      if (!familyRules.ok) return familyRules
+      for (const { protocol: owner, type: _, ...route } of familyRoutes.value)
+        if (owner === protocol) routes.push(route)
+      for (const { protocol: owner, ...rule } of familyRules.value) if (owner === protocol) rules.push(rule)
     }
     return { ok: true, value: { routes, rules } }
   })
@@ -93,25 +94,25 @@ function applyBatch(
   protocol: number,
 ): SyscallResult<readonly SyscallResult<void>[]> {
   const requests = batch.map((change, i) => {
-    const request = requestFor(change, protocol)
+    const request = encodeChange(change, protocol)
     return request === undefined ? undefined : setSequenceNumber(request, i)
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
   const sent = bytes.length === 0 ? 0 : transmit(fd, bytes, bytes.length, messageFlag.noSignal)
   if (sent < 0) return toPlainSyscallFailure("changing routes", sent)
-  const failed = failures(fd)
+  const failed = readFailures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
     const result = requests[i] === undefined ? errno.invalid : (failed.value.get(i) ?? 0)
-    const already = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
-    const harmless = change.kind !== "set-route" && already.some((one) => one === result)
-    return result === 0 || harmless ? syscallSuccess : toPlainSyscallFailure(describe(change), result)
+    const alreadyAppliedCodes = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
+    const isHarmless = change.kind !== "set-route" && alreadyAppliedCodes.some((code) => code === result)
+    return result === 0 || isHarmless ? syscallSuccess : toPlainSyscallFailure(describeChange(change), result)
   })
   return { ok: true, value: outcomes }
 }
 
 /** Reads the pending errors, by sequence number. */
-function failures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
+function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(netlinkBufferBytes)
   for (;;) {
@@ -125,7 +126,7 @@ function failures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   }
 }
 
-function requestFor(change: RoutingChange, protocol: number): Uint8Array | undefined {
+function encodeChange(change: RoutingChange, protocol: number): Uint8Array | undefined {
   switch (change.kind) {
     case "set-route":
       return encodeRouteRequest("set", change.route, protocol)
@@ -138,7 +139,7 @@ function requestFor(change: RoutingChange, protocol: number): Uint8Array | undef
   }
 }
 
-function describe(change: RoutingChange): string {
+function describeChange(change: RoutingChange): string {
   const operation = change.kind.startsWith("set") ? "setting" : "removing"
   return "route" in change
     ? `${operation} route ${change.route.prefix} in table ${change.route.table}`
@@ -153,11 +154,11 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
   if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
   return withNetlinkSocket((fd) => {
     const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
-    return answer.ok ? reachIn(answer.value, address) : answer
+    return answer.ok ? decodeLookupResult(answer.value, address) : answer
   })
 }
 
-function reachIn(body: DataView, address: string): SyscallResult<RouteLookupResult> {
+function decodeLookupResult(body: DataView, address: string): SyscallResult<RouteLookupResult> {
   const route = decodeRoute(body)
   const [hop] = route?.nextHops ?? []
   const out = readOutputInterface(body)

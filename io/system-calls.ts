@@ -6,7 +6,7 @@ import koffi from "koffi"
 const self = koffi.load(null)
 
 type Call<A extends unknown[]> = (...args: A) => number
-const native = <A extends unknown[]>(declaration: string): Call<A> => {
+const bindFunction = <A extends unknown[]>(declaration: string): Call<A> => {
   let call: Call<A>
   try {
     call = self.func(declaration) as Call<A>
@@ -21,62 +21,66 @@ const native = <A extends unknown[]>(declaration: string): Call<A> => {
   }
 }
 
-export const socket = native<[family: number, type: number, protocol: number]>(
+export const socket = bindFunction<[family: number, type: number, protocol: number]>(
   "int socket(int family, int type, int protocol)",
 )
-export const bind = native<[fd: number, address: Uint8Array, length: number]>(
+export const bind = bindFunction<[fd: number, address: Uint8Array, length: number]>(
   "int bind(int fd, const void *address, uint32_t length)",
 )
-export const listen = native<[fd: number, backlog: number]>("int listen(int fd, int backlog)")
-export const setsockopt = native<[fd: number, level: number, name: number, value: Uint8Array, length: number]>(
+export const listen = bindFunction<[fd: number, backlog: number]>("int listen(int fd, int backlog)")
+export const setsockopt = bindFunction<[fd: number, level: number, name: number, value: Uint8Array, length: number]>(
   "int setsockopt(int fd, int level, int name, const void *value, uint32_t length)",
 )
-export const receive = native<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
+export const receive = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t recv(int fd, void *bytes, size_t length, int flags)",
 )
-export const transmit = native<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
+export const transmit = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t send(int fd, const void *bytes, size_t length, int flags)",
 )
-export const transmitTo = native<
+export const transmitTo = bindFunction<
   [fd: number, bytes: Uint8Array, length: number, flags: number, address: Uint8Array, addressLength: number]
 >("intptr_t sendto(int fd, const void *bytes, size_t length, int flags, const void *address, uint32_t addressLength)")
 /** recvmsg(2). `message` is a struct msghdr. */
-export const receiveMessage = native<[fd: number, message: Uint8Array, flags: number]>(
+export const receiveMessage = bindFunction<[fd: number, message: Uint8Array, flags: number]>(
   "intptr_t recvmsg(int fd, void *message, int flags)",
 )
 /** Returns the index of an interface, or 0 if it does not exist. */
-export const interfaceIndex = native<[name: string]>("unsigned int if_nametoindex(const char *name)")
-export const closeDescriptor = native<[fd: number]>("int close(int fd)")
+export const interfaceIndex = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
+export const closeDescriptor = bindFunction<[fd: number]>("int close(int fd)")
 /** sched_setscheduler(2). Thread 0 is the calling thread. */
-export const setScheduler = native<[thread: number, policy: number, parameters: Uint8Array]>(
+export const setScheduler = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
   "int sched_setscheduler(int thread, int policy, const void *parameters)",
 )
 /** capget(2). A pid of 0 in `header` selects the calling thread. */
-export const getCapabilities = native<[header: Uint8Array, data: Uint8Array]>("int capget(void *header, void *data)")
-export const setCapabilities = native<[header: Uint8Array, data: Uint8Array]>(
+export const getCapabilities = bindFunction<[header: Uint8Array, data: Uint8Array]>(
+  "int capget(void *header, void *data)",
+)
+export const setCapabilities = bindFunction<[header: Uint8Array, data: Uint8Array]>(
   "int capset(void *header, const void *data)",
 )
 /** setrlimit(2). `limit` is a struct rlimit. */
-export const setLimit = native<[resource: number, limit: Uint8Array]>("int setrlimit(int resource, const void *limit)")
+export const setLimit = bindFunction<[resource: number, limit: Uint8Array]>(
+  "int setrlimit(int resource, const void *limit)",
+)
 
 /** malloc_trim(3). Returns 1 if it released memory to the system. */
-export const trimMemory = native<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
+export const trimMemory = bindFunction<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
 
 /** madvise(2). Tells the kernel how a memory range will be used. */
-export const adviseMemory = native<[address: bigint, length: number, advice: number]>(
+export const adviseMemory = bindFunction<[address: bigint, length: number, advice: number]>(
   "int madvise(uintptr_t address, size_t length, int advice)",
 )
 
-export const epollCreate = native<[flags: number]>("int epoll_create1(int flags)")
-export const epollControl = native<[epoll: number, operation: number, fd: number, event: Int32Array]>(
+export const epollCreate = bindFunction<[flags: number]>("int epoll_create1(int flags)")
+export const epollControl = bindFunction<[epoll: number, operation: number, fd: number, event: Int32Array]>(
   "int epoll_ctl(int epoll, int operation, int fd, void *event)",
 )
-export const epollWait = native<[epoll: number, events: Int32Array, count: number, timeoutMs: 0]>(
+export const epollWait = bindFunction<[epoll: number, events: Int32Array, count: number, timeoutMs: 0]>(
   "int epoll_wait(int epoll, void *events, int count, int timeoutMs)",
 )
 
 /** ppoll(2), the only call here that waits. `entries` is an array of pollfd, and `timeout` is a timespec. */
-export const poll = native<[entries: Uint8Array, count: number, timeout: Uint8Array, mask: null]>(
+export const poll = bindFunction<[entries: Uint8Array, count: number, timeout: Uint8Array, mask: null]>(
   "int ppoll(void *entries, unsigned long count, const void *timeout, const void *mask)",
 )
 

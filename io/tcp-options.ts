@@ -63,8 +63,8 @@ export function setIntegerOption(
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
   const bytes = new TextEncoder().encode(`${name}\0`)
-  const fits = bytes.length <= maxInterfaceNameBytes + 1
-  const result = fits
+  const isNameValid = bytes.length <= maxInterfaceNameBytes + 1
+  const result = isNameValid
     ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
@@ -86,12 +86,12 @@ export function bindSocket(fd: number, address: string, port: number): SyscallRe
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
 export function setMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeMd5Key(peer, password)
-  if (signature === undefined) return tooLong("a TCP MD5 password")
+  if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toPlainSyscallFailure("setting a TCP MD5 password", result) : syscallSuccess
-  return unsupportedByKernel("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
+  return toUnsupportedFailure("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
 /**
@@ -104,12 +104,12 @@ export function createListenerKeySetter(fd: number): (peer: string, key: PeerKey
     const before = known.get(peer) ?? {}
     known.delete(peer)
     if (before.md5Password !== undefined && md5Password === undefined) {
-      const taken = setMd5Key(fd, peer, "")
-      if (!taken.ok) return taken
+      const removed = setMd5Key(fd, peer, "")
+      if (!removed.ok) return removed
     }
     if (before.authentication !== undefined) {
-      const taken = removeAuthenticationKey(fd, peer, before.authentication)
-      if (!taken.ok) return taken
+      const removed = removeAuthenticationKey(fd, peer, before.authentication)
+      if (!removed.ok) return removed
     }
     if (md5Password !== undefined) {
       const set = setMd5Key(fd, peer, md5Password)
@@ -141,19 +141,19 @@ function addAuthenticationKey(
   use: "connecting" | "listening" = "connecting",
 ): SyscallResult<void> {
   const request = encodeAoKey(peer, key, use)
-  if (request === undefined) return tooLong("a TCP-AO key")
+  if (request === undefined) return toKeyLengthFailure("a TCP-AO key")
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
     return result < 0 ? toPlainSyscallFailure("setting a TCP-AO key", result) : syscallSuccess
-  return unsupportedByKernel("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
+  return toUnsupportedFailure("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
-const tooLong = (description: string): SyscallResult<void> => ({
+const toKeyLengthFailure = (description: string): SyscallResult<void> => ({
   ok: false,
   error: { code: "EINVAL", message: `${description} must have 1 to ${maxKeyBytes} octets` },
 })
-const unsupportedByKernel = (description: string): SyscallResult<void> => ({
+const toUnsupportedFailure = (description: string): SyscallResult<void> => ({
   ok: false,
   error: { code: "ENOPROTOOPT", message: `this kernel has no ${description}` },
 })

@@ -27,7 +27,7 @@ export interface PreparedTcp {
 
 /** Creates a socket with the options that must be set before the SYN. Node takes it over, so it needs no `PollLoop`. */
 export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
-  const host = hostOf(to)
+  const host = resolveHost(to)
   if (!host.ok) return host
   const zoned = withZone(host.value, to.device)
   if (!zoned.ok) return zoned
@@ -63,7 +63,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
 }
 
 /** Returns the address to connect to. A link-local address requires a device. */
-function hostOf({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
+function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
   if (unnumbered === true && device !== undefined) return discoverRouter(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
   const message = `${address} is link-local and needs an interface`
@@ -80,14 +80,14 @@ export const tcpWithOptions = {
   supportsTcpMd5: true,
   /** True if the kernel supports TCP-AO. */
   get supportsTcpAo() {
-    return kernelHasAuthentication()
+    return isTcpAoSupported()
   },
   supportsTcpRouting: true,
   supportsTcpListening: true,
   interfaceIndex,
 } as const
 
-function kernelHasAuthentication(): boolean {
+function isTcpAoSupported(): boolean {
   const key = { key: "probe", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const probed = prepareTcp({ address: "127.0.0.1", port: 1, authentication: key })
   if (probed.ok) probed.value.socket.destroy()
@@ -123,28 +123,28 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
   return new Promise((resolve) => {
     const server = net.createServer({ allowHalfOpen: true, noDelay: true })
     // After the server has closed, the descriptor number may be reused.
-    let open = true
-    server.once("close", () => (open = false))
+    let isOpen = true
+    server.once("close", () => (isOpen = false))
     server.once("error", ({ message }) => resolve({ ok: false, error: { code: "EIO", message } }))
     server.listen({ fd }, () => {
       const local = server.address()
       const port = local === null || typeof local === "string" ? at.port : local.port
-      const keys = createListenerKeySetter(fd)
+      const setPeerKey = createListenerKeySetter(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
-        open ? keys(peer, key) : toPlainSyscallFailure("setting the key of a peer", errno.badDescriptor)
+        isOpen ? setPeerKey(peer, key) : toPlainSyscallFailure("setting the key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
 }
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
-  const fd = descriptorOf(socket)
+  const fd = getDescriptor(socket)
   if (fd === undefined) return toPlainSyscallFailure("setting the minimum TTL", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
 /** Returns a socket's descriptor from Node's private handle. There is no public API for it. */
-function descriptorOf(socket: net.Socket): number | undefined {
+function getDescriptor(socket: net.Socket): number | undefined {
   const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd?: unknown } }
   return typeof handle?.fd === "number" && handle.fd >= 0 ? handle.fd : undefined
 }

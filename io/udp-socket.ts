@@ -81,7 +81,7 @@ export class UdpSocket {
   readonly #out = new Uint8Array(maxDatagramBytes)
   /** Caches the sockaddr of the last destination. */
   #target: { readonly to: UdpEndpoint; readonly address: Uint8Array } | undefined
-  #open = true
+  #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
   constructor(fd: number, version: Version, loop: PollLoop, on: DatagramHandlers) {
@@ -94,9 +94,9 @@ export class UdpSocket {
   }
 
   send(bytes: Uint8Array, to: UdpEndpoint, scopeId = 0): SyscallResult<void> {
-    if (!this.#open) return toSyscallFailure("sending a datagram", errno.badDescriptor)
+    if (!this.#isOpen) return toSyscallFailure("sending a datagram", errno.badDescriptor)
     if (bytes.length > maxDatagramBytes) return toSyscallFailure("sending a datagram", errno.messageSize)
-    const address = this.#addressOf(to)
+    const address = this.#encodeTarget(to)
     if (address === undefined) return toSyscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
@@ -106,26 +106,27 @@ export class UdpSocket {
   }
 
   close(): void {
-    if (!this.#open) return
-    this.#open = false
+    if (!this.#isOpen) return
+    this.#isOpen = false
     this.#unwatch()
     this.#loop.descriptors.close(this.#fd)
   }
 
-  #addressOf(to: UdpEndpoint): Uint8Array | undefined {
+  #encodeTarget(to: UdpEndpoint): Uint8Array | undefined {
     const before = this.#target
     if (before?.to.address === to.address && before.to.port === to.port) return before.address
     const address = encodeSocketAddress(to.address, to.port)
-    if (address === undefined || versionOf(to.address) !== this.#version) return undefined
+    if (address === undefined || getIpVersion(to.address) !== this.#version) return undefined
     this.#target = { to: { address: to.address, port: to.port }, address }
     return address
   }
 
   #read(): void {
-    for (let i = 0; i < maxDatagramsPerRead && this.#open; i++) {
+    for (let i = 0; i < maxDatagramsPerRead && this.#isOpen; i++) {
       const length = this.#incoming.receive(this.#fd)
       if (length === errno.again) return
-      if (length >= 0) this.#on.datagram(this.#incoming.bytes(length), this.#incoming.from(), this.#incoming.arrival())
+      if (length >= 0)
+        this.#on.datagram(this.#incoming.getPayload(length), this.#incoming.getSource(), this.#incoming.getMetadata())
       else if (length !== errno.intr) this.#on.error(toSystemError("receiving datagrams", length))
     }
   }
@@ -134,19 +135,22 @@ export class UdpSocket {
 function openUdpSocket(loop: PollLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
   const address = encodeSocketAddress(at.address, at.port)
   if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
-  const version = versionOf(at.address)
+  const version = getIpVersion(at.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   const failed =
-    setOptions(fd, version, at.ttl) ?? share(fd, at.shared) ?? bindToDevice(fd, at.interface) ?? bindTo(fd, at, address)
+    setOptions(fd, version, at.ttl) ??
+    sharePort(fd, at.shared) ??
+    bindToDevice(fd, at.interface) ??
+    bindTo(fd, at, address)
   if (failed === undefined) return { ok: true, value: new UdpSocket(fd, version, loop, on) }
   loop.descriptors.close(fd)
   return failed
 }
 
-const versionOf = (address: string): Version => (address.includes(":") ? 6 : 4)
+const getIpVersion = (address: string): Version => (address.includes(":") ? 6 : 4)
 
 function setOptions(fd: number, version: Version, ttl: number): SyscallFailure | undefined {
   const common = [[socketLevel.socket, socketOption.priority, highPriority]] as const
@@ -174,7 +178,7 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
   return undefined
 }
 
-function share(fd: number, shared: true | undefined): SyscallFailure | undefined {
+function sharePort(fd: number, shared: true | undefined): SyscallFailure | undefined {
   if (shared === undefined) return undefined
   const bytes = new Uint8Array(Int32Array.of(1).buffer)
   const result = setsockopt(fd, socketLevel.socket, socketOption.reuseAddress, bytes, bytes.length)
@@ -225,15 +229,15 @@ class ReceiveBuffer {
     return receiveMessage(fd, this.#header, messageFlag.doNotWait)
   }
 
-  bytes(length: number): Uint8Array {
+  getPayload(length: number): Uint8Array {
     return this.#memory.subarray(dataAt, dataAt + length)
   }
 
-  from(): UdpEndpoint {
-    return { address: this.#addressAt(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
+  getSource(): UdpEndpoint {
+    return { address: this.#readAddress(this.#version === 4 ? 4 : 8), port: this.#memory.readUInt16BE(2) }
   }
 
-  arrival(): DatagramMetadata {
+  getMetadata(): DatagramMetadata {
     let [to, ttl, interfaceIndex] = ["", 0, 0]
     const memory = this.#memory
     const end = controlAt + Number(this.#header.readBigUInt64LE(40))
@@ -244,7 +248,7 @@ class ReceiveBuffer {
       if (option === ttlOption[this.#version]) ttl = memory.readInt32LE(data)
       else if (option === infoOption[this.#version]) {
         // in_pktinfo: index, local address, destination. in6_pktinfo: destination, index.
-        to = this.#addressAt(this.#version === 4 ? data + 8 : data)
+        to = this.#readAddress(this.#version === 4 ? data + 8 : data)
         interfaceIndex = memory.readInt32LE(this.#version === 4 ? data : data + 16)
       }
       at += Math.max(16, (length + 7) & ~7)
@@ -252,7 +256,7 @@ class ReceiveBuffer {
     return { to, ttl, interfaceIndex }
   }
 
-  #addressAt(at: number): string {
+  #readAddress(at: number): string {
     return formatAddress(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
   }
 }

@@ -19,7 +19,7 @@ const MADV_COLD = 20
 export function returnUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
   if (process.platform !== "linux") return
-  const pages = pagesOf(process.execPath)
+  const pages = listMappedPages(process.execPath)
   setInterval(() => {
     trimMemory(0)
     release(pages)
@@ -32,7 +32,7 @@ interface Pages {
 }
 
 /** Returns the unmodified read-only mappings of a file. */
-function pagesOf(file: string): readonly Pages[] {
+function listMappedPages(file: string): readonly Pages[] {
   const mappings = fs.readFileSync("/proc/self/smaps", "utf8").split(/^(?=[\da-f]+-[\da-f]+ )/m)
   return mappings.flatMap((text) => {
     const [, from = "", to = ""] = /^([\da-f]+)-([\da-f]+) r-/.exec(text) ?? []

@@ -11,26 +11,26 @@ export function aggregatePrefixes(prefixes: Iterable<Prefix>): readonly Prefix[]
 function mergePrefixes(prefixes: readonly Prefix[]): Prefix[] {
   const numbered = prefixes.map((prefix) => ({ prefix, first: ipToNumber(prefix.address) }))
   numbered.sort((a, b) => (a.first === b.first ? a.prefix.length - b.prefix.length : a.first < b.first ? -1 : 1))
-  const done: { readonly prefix: Prefix; readonly first: bigint }[] = []
-  for (let one of numbered) {
-    const last = done.at(-1)
-    if (last !== undefined && one.first < last.first + size(last.prefix)) continue
+  const merged: { readonly prefix: Prefix; readonly first: bigint }[] = []
+  for (let current of numbered) {
+    const last = merged.at(-1)
+    if (last !== undefined && current.first < last.first + countAddresses(last.prefix)) continue
     // Merge sibling prefixes into their parent, repeatedly.
-    for (let before = done.at(-1); before !== undefined && areSiblings(before, one); before = done.at(-1)) {
-      one = { prefix: toEnclosingPrefix(before.prefix.address, before.prefix.length - 1), first: before.first }
-      done.pop()
+    for (let before = merged.at(-1); before !== undefined && areSiblings(before, current); before = merged.at(-1)) {
+      current = { prefix: toEnclosingPrefix(before.prefix.address, before.prefix.length - 1), first: before.first }
+      merged.pop()
     }
-    done.push(one)
+    merged.push(current)
   }
-  return done.map(({ prefix }) => prefix)
+  return merged.map(({ prefix }) => prefix)
 }
 
 type Numbered = { readonly prefix: Prefix; readonly first: bigint }
 
-const size = ({ family, length }: Prefix): bigint => 1n << BigInt(getAddressBits(family) - length)
+const countAddresses = ({ family, length }: Prefix): bigint => 1n << BigInt(getAddressBits(family) - length)
 
 const areSiblings = (a: Numbered, b: Numbered): boolean =>
   a.prefix.length === b.prefix.length &&
   a.prefix.length > 0 &&
-  a.first + size(a.prefix) === b.first &&
-  a.first % (2n * size(a.prefix)) === 0n
+  a.first + countAddresses(a.prefix) === b.first &&
+  a.first % (2n * countAddresses(a.prefix)) === 0n

@@ -102,7 +102,7 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    drained: ineligibleReason !== undefined && allowsHandOver(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && allowsHandOver(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }

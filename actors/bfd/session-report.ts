@@ -71,7 +71,7 @@ const buildRemoteReport = (remote: RemoteState): BfdRemoteReport => ({
 
 function getEchoState({ settings, echo }: Session): BfdSessionReport["echo"] {
   if (settings.echoIntervalUs === undefined) return "off"
-  return echo.active ? "active" : "waiting"
+  return echo.isActive ? "active" : "waiting"
 }
 
 /** Returns a human-readable reason for the session's state. */
@@ -95,7 +95,7 @@ export function hasSameStatus(a: Session | undefined, b: Session | undefined): b
     a.diagnostic === b.diagnostic &&
     a.transmitUs === b.transmitUs &&
     a.receiveUs === b.receiveUs &&
-    a.echo.active === b.echo.active &&
+    a.echo.isActive === b.echo.isActive &&
     isSameRemote(a.remote, b.remote)
   )
 }

@@ -36,7 +36,7 @@ interface FrrState {
   readonly lastSent: FrrConfiguration
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus
-  readonly known: FrrSessionHistories
+  readonly histories: FrrSessionHistories
   readonly subscriber: ActorRef<BgpReport> | undefined
   readonly reported: BgpReport | undefined
   readonly lastReportMs: number
@@ -47,7 +47,7 @@ const reportEveryMs = 100
 /**
  * How long an FRR `router bgp` without neighbors stays configured. It exceeds the delay of frr-k8s plus an FRR reload.
  */
-const leaveWithinMs = 60_000
+const emptyRouterLingerMs = 60_000
 const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }
 const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
 
@@ -58,17 +58,17 @@ const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
 export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
   start({ host }, context) {
-    const following = host.follow((status) => context.send(context.self, { kind: "status", status }))
+    const subscription = host.follow((status) => context.send(context.self, { kind: "status", status }))
     return {
       host,
-      stop: () => following.stop(),
+      stop: () => subscription.stop(),
       peers: undefined,
       table: new PeerTable(),
       isConfigured: false,
       lastSent: emptyConfiguration,
       skippedPeers: new Map(),
       status: emptyStatus,
-      known: new Map(),
+      histories: new Map(),
       subscriber: undefined,
       reported: undefined,
       lastReportMs: Number.NEGATIVE_INFINITY,
@@ -94,7 +94,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       case "routers-left":
         return state.hasEnded ? state : setPeers({ ...state, lastSent: emptyConfiguration }, state.peers ?? [], context)
       case "routes":
-        context.send(message.replyTo, routesOf(state, message.name))
+        context.send(message.replyTo, buildRoutesReport(state, message.name))
         return state
       case "shutdown":
         context.send(message.replyTo, { kind: "shut-down" })
@@ -109,28 +109,28 @@ function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Conte
   for (const [name, reason] of skippedPeers)
     if (state.skippedPeers.get(name) !== reason)
       context.log.error("failed to create BGP session", { op: "connect", name, error: reason })
-  const configured = state.isConfigured || peers.length > 0
-  const leaving = findRemovedRouters(state.lastSent, configuration)
-  if (leaving.length > 0) context.timers.set("leave", leaveWithinMs, { kind: "routers-left" })
-  const lastSent = { ...configuration, routers: [...configuration.routers, ...leaving] }
-  state.host.desire(configured ? lastSent : undefined)
-  return updateSessions({ ...state, peers, lastSent, skippedPeers, isConfigured: configured }, context)
+  const isConfigured = state.isConfigured || peers.length > 0
+  const removedRouters = findRemovedRouters(state.lastSent, configuration)
+  if (removedRouters.length > 0) context.timers.set("leave", emptyRouterLingerMs, { kind: "routers-left" })
+  const lastSent = { ...configuration, routers: [...configuration.routers, ...removedRouters] }
+  state.host.desire(isConfigured ? lastSent : undefined)
+  return updateSessions({ ...state, peers, lastSent, skippedPeers, isConfigured }, context)
 }
 
 function updateSessions(state: FrrState, context: Context<Message>): FrrState {
-  const { peers = [], status, skippedPeers, known: before } = state
-  const known = updateSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
+  const { peers = [], status, skippedPeers, histories: before } = state
+  const histories = updateSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
-    const [was, is] = [before.get(name)?.state, known.get(name)?.state]
+    const [oldState, newState] = [before.get(name)?.state, histories.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
-    if (is === "established" && was !== is)
+    if (newState === "established" && oldState !== newState)
       context.log.info("BGP session established", { event: "sessionUp", ...fields })
-    if (was === "established" && was !== is) {
-      const error = known.get(name)?.lastError
+    if (oldState === "established" && oldState !== newState) {
+      const error = histories.get(name)?.lastError
       context.log.warn("BGP session down", omitUndefined({ event: "sessionDown", ...fields, error }))
     }
   }
-  return scheduleReport({ ...state, known }, context)
+  return scheduleReport({ ...state, histories }, context)
 }
 
 function scheduleReport(state: FrrState, context: Context<Message>): FrrState {
@@ -141,12 +141,12 @@ function scheduleReport(state: FrrState, context: Context<Message>): FrrState {
 }
 
 function publish(state: FrrState, context: Context<Message>): FrrState {
-  const { subscriber, peers = [], known, status, reported } = state
+  const { subscriber, peers = [], histories, status, reported } = state
   if (subscriber === undefined) return state
   const report: BgpReport = omitUndefined({
     kind: "bgp-report",
-    sessions: buildFrrSessionReports(peers, known, status),
-    problem: status.problem !== undefined ? withoutPasswords(status.problem, peers) : undefined,
+    sessions: buildFrrSessionReports(peers, histories, status),
+    problem: status.problem !== undefined ? redactPasswords(status.problem, peers) : undefined,
   })
   if (isDeepStrictEqual(report, reported)) return state
   context.send(subscriber, report)
@@ -154,22 +154,22 @@ function publish(state: FrrState, context: Context<Message>): FrrState {
 }
 
 /** Redacts passwords, because errors from FRR may quote its configuration. */
-function withoutPasswords(text: string, peers: readonly DesiredPeer[]): string {
+function redactPasswords(text: string, peers: readonly DesiredPeer[]): string {
   const passwords = peers.flatMap(({ session: { password } }) => (password ? [password] : []))
   return passwords.reduce((all, password) => all.replaceAll(password, "<redacted>"), text)
 }
 
 /** Builds the routes report. A prefix that FRR announces counts as sent while the session is established. */
-function routesOf({ peers = [], known, status }: FrrState, name: string): RoutesReport {
-  const peer = peers.find((one) => one.name === name)
-  const up = known.get(name)?.state === "established"
-  const sent = peer === undefined || !up ? [] : filterAnnouncedRoutes(peer, status)
+function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): RoutesReport {
+  const peer = peers.find((candidate) => candidate.name === name)
+  const isUp = histories.get(name)?.state === "established"
+  const sent = peer === undefined || !isUp ? [] : filterAnnouncedRoutes(peer, status)
   return {
     kind: "routes-report",
     nextHops: {},
     groups: (peer?.routes ?? []).map(({ prefixes, ...attributes }, i) => {
-      const existing = new Set(sent[i]?.prefixes)
-      return { ...attributes, sent: [...existing], waiting: prefixes.filter((prefix) => !existing.has(prefix)) }
+      const sentPrefixes = new Set(sent[i]?.prefixes)
+      return { ...attributes, sent: [...sentPrefixes], waiting: prefixes.filter((prefix) => !sentPrefixes.has(prefix)) }
     }),
     refused: [],
   }

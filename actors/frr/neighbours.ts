@@ -26,7 +26,7 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigu
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
     const { routerId: id, vrf, authentication, passive } = peer.session
-    const neighbour = neighbourOf(peer)
+    const neighbour = buildNeighbour(peer)
     const reason =
       authentication !== undefined
         ? `${apiGroup}/tcp-ao-secret: FRR does not support TCP-AO`
@@ -55,7 +55,7 @@ export const findRemovedRouters = (before: FrrConfiguration, next: FrrConfigurat
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
     .map((router) => ({ ...router, neighbours: [] }))
 
-function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
+function buildNeighbour({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
   const { address, families } = session
   const neighbour: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
@@ -63,7 +63,7 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
     asn: session.peerASN,
     localAsn: frr === undefined || frr.myASN === session.myASN ? undefined : session.myASN,
     port: session.port,
-    timers: frr === undefined ? timersOf(session) : frr.timers,
+    timers: frr === undefined ? buildTimers(session) : frr.timers,
     connectSeconds: session.connectSeconds,
     password: session.password,
     passwordSecret: frr?.passwordSecret,
@@ -75,11 +75,11 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
-  const its = listNeighbourFamilies(neighbour)
+  const activeFamilies = listNeighbourFamilies(neighbour)
   return {
     ...neighbour,
     routes: mergeGroups(routes).flatMap((group) => {
-      const prefixes = group.prefixes.filter((prefix) => its.includes(getPrefixFamily(prefix)))
+      const prefixes = group.prefixes.filter((prefix) => activeFamilies.includes(getPrefixFamily(prefix)))
       return prefixes.length === 0 ? [] : [{ ...group, prefixes }]
     }),
   }
@@ -91,18 +91,18 @@ function neighbourOf({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
  */
 function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   const byPrefix = new Map<string, RouteGroup>()
-  let repeated = false
+  let hasDuplicates = false
   for (const group of groups)
     for (const prefix of group.prefixes) {
       const first = byPrefix.get(prefix)
-      repeated ||= first !== undefined
+      hasDuplicates ||= first !== undefined
       const communities = first && [...new Set([...first.communities, ...group.communities])]
       byPrefix.set(prefix, first && communities ? { ...first, communities } : group)
     }
-  return repeated ? [...byPrefix].map(([prefix, group]) => ({ ...group, prefixes: [prefix] })) : groups
+  return hasDuplicates ? [...byPrefix].map(([prefix, group]) => ({ ...group, prefixes: [prefix] })) : groups
 }
 
-const timersOf = ({ holdSeconds, keepaliveSeconds = holdSeconds / 3 }: DesiredPeer["session"]) => ({
+const buildTimers = ({ holdSeconds, keepaliveSeconds = holdSeconds / 3 }: DesiredPeer["session"]) => ({
   holdMs: holdSeconds * 1000,
   keepaliveMs: keepaliveSeconds * 1000,
 })

@@ -20,22 +20,22 @@ export function updateSessionHistories(
   before: FrrSessionHistories,
   peers: readonly DesiredPeer[],
   status: FrrStatus,
-  leftOut: ReadonlyMap<string, string>,
+  skippedPeers: ReadonlyMap<string, string>,
   nowMs: number,
 ): FrrSessionHistories {
   return new Map(
     peers.map((peer): [string, FrrSessionHistory] => {
-      const { state = "idle", lastError }: Partial<FrrSession> = sessionOf(peer, status) ?? {}
+      const { state = "idle", lastError }: Partial<FrrSession> = findFrrSession(peer, status) ?? {}
       const known = before.get(peer.name) ?? { state: "idle", sinceMs: nowMs, ups: 0, downs: 0 }
-      const reason = leftOut.get(peer.name) ?? lastError
-      const changed = known.state !== state
+      const reason = skippedPeers.get(peer.name) ?? lastError
+      const hasChanged = known.state !== state
       return [
         peer.name,
         omitUndefined({
           state,
-          sinceMs: changed ? nowMs : known.sinceMs,
-          ups: known.ups + Number(changed && state === "established"),
-          downs: known.downs + Number(changed && known.state === "established"),
+          sinceMs: hasChanged ? nowMs : known.sinceMs,
+          ups: known.ups + Number(hasChanged && state === "established"),
+          downs: known.downs + Number(hasChanged && known.state === "established"),
           lastError: reason,
         }),
       ]
@@ -43,24 +43,24 @@ export function updateSessionHistories(
   )
 }
 
-const sessionOf = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrStatus): FrrSession | undefined =>
+const findFrrSession = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrStatus): FrrSession | undefined =>
   sessions.get(formatNeighbourId(address, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredPeer[],
-  known: FrrSessionHistories,
+  histories: FrrSessionHistories,
   status: FrrStatus,
 ): readonly SessionReport[] {
   return peers.map((peer) => {
     const { name, session } = peer
-    const wanted = prefixesOf(peer)
+    const wanted = listPeerPrefixes(peer)
     const { address, port, myASN, peerASN } = session
-    const { state = "idle", sinceMs = 0, ups = 0, downs = 0, lastError } = known.get(name) ?? {}
+    const { state = "idle", sinceMs = 0, ups = 0, downs = 0, lastError } = histories.get(name) ?? {}
     const {
       bfd,
       messages,
-      prefixesSent = wanted.filter((one) => status.announced.has(one)).length,
-    } = sessionOf(peer, status) ?? {}
+      prefixesSent = wanted.filter((candidate) => status.announced.has(candidate)).length,
+    } = findFrrSession(peer, status) ?? {}
     return omitUndefined({
       name,
       address,
@@ -76,14 +76,14 @@ export function buildFrrSessionReports(
       messages,
       ups,
       downs,
-      transport: transportOf(peer),
+      transport: buildTransportReport(peer),
       bfd,
     })
   })
 }
 
 /** Returns the distinct prefixes in the peer's address families. */
-function prefixesOf({ session, routes }: DesiredPeer): readonly string[] {
+function listPeerPrefixes({ session, routes }: DesiredPeer): readonly string[] {
   const families = listSessionFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
@@ -93,7 +93,7 @@ function prefixesOf({ session, routes }: DesiredPeer): readonly string[] {
 export const filterAnnouncedRoutes = ({ routes }: DesiredPeer, { announced }: FrrStatus): DesiredPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
-const transportOf = ({ session, frr }: DesiredPeer): TransportReport =>
+const buildTransportReport = ({ session, frr }: DesiredPeer): TransportReport =>
   omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",

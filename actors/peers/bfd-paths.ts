@@ -17,26 +17,26 @@ export type RouterAddressByPeer = ReadonlyMap<string, string>
 export function selectBfdSessions(
   peers: readonly Peer[],
   labels: Readonly<Record<string, string>>,
-  found: RouterAddressByPeer,
+  routerAddresses: RouterAddressByPeer,
 ): BfdSessionsByPeer {
-  const watched = new Map<string, DesiredBfdSession>()
+  const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
-    const address = device === undefined ? session.address : found.get(name)
+    const address = device === undefined ? session.address : routerAddresses.get(name)
     if (bfd === undefined || address === undefined || !isEmptyOrMatchesAny(nodeSelectors, labels)) continue
-    const internal = peerASN === "internal" || peerASN === myASN
+    const isInternal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({
       peer: address,
       local: sourceAddress,
       interface: device,
       vrf,
       multihop,
-      multihopOffLink: (internal && !multihop && device === undefined) || undefined,
+      multihopOffLink: (isInternal && !multihop && device === undefined) || undefined,
       profile: bfd,
     })
-    watched.set(name, desired)
+    bfdSessions.set(name, desired)
   }
-  return watched
+  return bfdSessions
 }
 
 /**
@@ -56,20 +56,20 @@ export function addRouterAddresses(
 }
 
 /** Returns the distinct BFD sessions. Peers that differ only in their port share one, with the profile of the first. */
-export function listBfdSessions(watched: BfdSessionsByPeer): readonly DesiredBfdSession[] {
+export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly DesiredBfdSession[] {
   const byKey = new Map<string, DesiredBfdSession>()
-  for (const session of watched.values())
+  for (const session of bfdSessions.values())
     if (!byKey.has(toBfdSessionKey(session))) byKey.set(toBfdSessionKey(session), session)
   return [...byKey.values()]
 }
 
 /** Returns the BFD state of each peer for the BGP thread. A peer is absent until BFD has reported its session. */
-export function mapBfdPathStates(watched: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
+export function mapBfdPathStates(bfdSessions: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
-  const paths = [...watched].flatMap(([name, desired]) => {
+  const paths = [...bfdSessions].flatMap(([name, desired]) => {
     const session = byKey.get(toBfdSessionKey(desired))
     if (session === undefined) return []
-    return [[name, { losses: session.counters.pathLosses, up: session.state === "up" }] as const]
+    return [[name, { losses: session.counters.pathLosses, isUp: session.state === "up" }] as const]
   })
   return Object.fromEntries(paths)
 }

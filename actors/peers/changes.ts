@@ -18,15 +18,21 @@ export type PeerChange =
 export function diffPeers(before: PeerList, after: PeerList, configured: ReadonlySet<string>): readonly PeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
-  const same = (a: PeerList[number], b: PeerList[number] | undefined) => isDeepStrictEqual(a.session, b?.session)
+  const hasSameSession = (a: PeerList[number], b: PeerList[number] | undefined) =>
+    isDeepStrictEqual(a.session, b?.session)
   const removed = before
-    .filter((peer) => !same(peer, wanted.get(peer.name)))
+    .filter((peer) => !hasSameSession(peer, wanted.get(peer.name)))
     .map(({ name, session: { address } }): PeerChange => {
-      const elsewhere = !wanted.has(name) && configured.has(name)
-      return { kind: "removed", name, address, reason: elsewhere ? "filteredByNodeSelector" : "removedFromConfig" }
+      const isForOtherNodes = !wanted.has(name) && configured.has(name)
+      return {
+        kind: "removed",
+        name,
+        address,
+        reason: isForOtherNodes ? "filteredByNodeSelector" : "removedFromConfig",
+      }
     })
   const added = after
-    .filter((peer) => !same(peer, known.get(peer.name)))
+    .filter((peer) => !hasSameSession(peer, known.get(peer.name)))
     .map(({ name, session: { address } }): PeerChange => ({ kind: "added", name, address }))
   return [...removed, ...added]
 }

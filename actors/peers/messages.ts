@@ -43,7 +43,7 @@ export interface BgpSettings {
   /** The labels of this node. */
   readonly labels: Readonly<Record<string, string>>
   /** True if this node is drained, so that routes are withdrawn gracefully. */
-  readonly drained: boolean
+  readonly isDrained: boolean
 }
 
 /** A message that tells `/speaker` whether the BGP and BFD threads have to run. */
@@ -51,7 +51,7 @@ export interface RequiredPeeringThreads {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */
-  readonly bfd?: boolean
+  readonly usesBfd?: boolean
 }
 
 /** The last reports of the BGP and BFD threads. */

@@ -55,8 +55,8 @@ interface PeersState {
    * The desired BFD session of each peer. Undefined before the announcer's first update; until then the BFD thread
    * keeps its sessions.
    */
-  readonly watched: BfdSessionsByPeer | undefined
-  readonly found: RouterAddressByPeer
+  readonly bfdSessions: BfdSessionsByPeer | undefined
+  readonly routerAddresses: RouterAddressByPeer
   readonly paths: BfdPathStates
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
@@ -79,8 +79,8 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
       running: new Set(),
       advertised: new DesiredStateReplica(),
       desired: new DesiredState(context.self, "peers"),
-      watched: undefined,
-      found: new Map(),
+      bfdSessions: undefined,
+      routerAddresses: new Map(),
       paths: {},
       bgp: undefined,
       bfd: undefined,
@@ -118,7 +118,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
         if (state.config.history !== undefined) context.send(state.config.history, message)
         return scheduleWrite(
           publishBfdSessions(
-            { ...state, bgp: message, found: addRouterAddresses(state.found, message.sessions) },
+            { ...state, bgp: message, routerAddresses: addRouterAddresses(state.routerAddresses, message.sessions) },
             context,
           ),
           context,
@@ -134,7 +134,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
           context.send(state.config.reports, { kind: "sessions", sessions: state.bgp.sessions })
         return state
       case "status":
-        context.send(message.replyTo, statusOf(state))
+        context.send(message.replyTo, buildStatus(state))
         return state
     }
   },
@@ -173,27 +173,30 @@ function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, conte
   if (update !== undefined) context.send(to, { kind: "peers-update", update })
 }
 
-function publishThreadDemand({ config, desired, watched }: PeersState, context: Context<Message>): void {
+function publishThreadDemand({ config, desired, bfdSessions }: PeersState, context: Context<Message>): void {
   const hasPeers = (desired.header?.length ?? 0) > 0
-  context.send(config.stateHolder, omitUndefined({ kind: "bgp-needed", hasPeers, bfd: watched && watched.size > 0 }))
+  context.send(
+    config.stateHolder,
+    omitUndefined({ kind: "bgp-needed", hasPeers, usesBfd: bfdSessions && bfdSessions.size > 0 }),
+  )
 }
 
 /** Sends the desired sessions to the BFD thread if they changed. */
 function publishBfdSessions(state: PeersState, context: Context<Message>): PeersState {
-  const { found, config, running } = state
+  const { routerAddresses, config, running } = state
   const advertised = state.advertised.header
   if (advertised === undefined) return state
-  const watched = selectBfdSessions(advertised.peers, advertised.labels, found)
-  if (isDeepStrictEqual(watched, state.watched)) return state
-  const next = { ...state, watched }
-  if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(watched) })
+  const bfdSessions = selectBfdSessions(advertised.peers, advertised.labels, routerAddresses)
+  if (isDeepStrictEqual(bfdSessions, state.bfdSessions)) return state
+  const next = { ...state, bfdSessions }
+  if (running.has("bfd")) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(bfdSessions) })
   publishThreadDemand(next, context)
   return publishBfdStates(next, context)
 }
 
 /** Sends the BFD states to the BGP thread if they changed. */
 function publishBfdStates(state: PeersState, context: Context<Message>): PeersState {
-  const paths = mapBfdPathStates(state.watched ?? new Map(), state.bfd)
+  const paths = mapBfdPathStates(state.bfdSessions ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
   return { ...state, paths }
@@ -201,10 +204,11 @@ function publishBfdStates(state: PeersState, context: Context<Message>): PeersSt
 
 /** Sends a started or restarted thread its full state. */
 function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: Context<Message>): PeersState {
-  const { config, paths, watched } = state
+  const { config, paths, bfdSessions } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
-    if (watched !== undefined) context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(watched) })
+    if (bfdSessions !== undefined)
+      context.send(config.bfd, { kind: "sessions", sessions: listBfdSessions(bfdSessions) })
     return state
   }
   context.send(config.bgp, { kind: "subscribe", subscriber: context.self })
@@ -235,7 +239,7 @@ function reportFrrError({ config, bgp }: PeersState, problem: string | undefined
   })
 }
 
-const statusOf = ({ bgp, bfd }: PeersState): PeersStatus =>
+const buildStatus = ({ bgp, bfd }: PeersState): PeersStatus =>
   omitUndefined({
     sessions: bgp?.sessions ?? [],
     bfd: bfd?.sessions ?? [],
@@ -253,7 +257,7 @@ const longWriteDelayMs = 10_000
 
 /** Schedules a write of the BGPSessionStates if they changed and the peers are known. */
 function scheduleWrite(state: PeersState, context: Context<Message>): PeersState {
-  const states = statesOf(state)
+  const states = computeSessionStates(state)
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
@@ -265,11 +269,16 @@ function scheduleWrite(state: PeersState, context: Context<Message>): PeersState
   return { ...state, writeInMs: inMs }
 }
 
-const statesOf = ({ desired: { header: peers }, bgp, watched, bfd }: PeersState): SessionStates | undefined =>
-  peers && buildSessionStates(peers, bgp?.sessions ?? [], watched, bfd?.sessions ?? [])
+const computeSessionStates = ({
+  desired: { header: peers },
+  bgp,
+  bfdSessions,
+  bfd,
+}: PeersState): SessionStates | undefined =>
+  peers && buildSessionStates(peers, bgp?.sessions ?? [], bfdSessions, bfd?.sessions ?? [])
 
 function writeSessionStates(state: PeersState): PeersState {
-  const sessions = statesOf(state)
+  const sessions = computeSessionStates(state)
   const { api, nodeName } = state.config
   if (sessions !== undefined) api.setDesiredSessionStates({ nodeName, sessions })
   return { ...state, written: sessions, writeInMs: undefined }

@@ -29,14 +29,14 @@ const bfdStatuses = {
 export function buildSessionStates(
   peers: PeerList,
   reports: readonly SessionReport[],
-  watched: BfdSessionsByPeer | undefined,
+  bfdSessions: BfdSessionsByPeer | undefined,
   bfd: readonly BfdSessionReport[],
 ): SessionStates {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
     peers.map(({ name, session: { address, vrf } }) => {
       const { state = "idle", sinceMs, lastError, bfd: reportedBfd } = byName.get(name) ?? {}
-      const path = watched?.get(name)
+      const path = bfdSessions?.get(name)
       const bfdState =
         reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === toBfdSessionKey(path))?.state)
       const status: SessionState = omitUndefined({

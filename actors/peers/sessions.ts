@@ -15,21 +15,21 @@ export type PasswordSecretReader = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredPeers(
-  { peers, labels, drained }: Pick<BgpSettings, "peers" | "labels" | "drained">,
+  { peers, labels, isDrained }: Pick<BgpSettings, "peers" | "labels" | "isDrained">,
   nodeName: string,
   secrets: PasswordSecretReader = "speaker",
 ): PeerList {
   return (
     peers
       .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, labels))
-      .map((peer) => (secrets === "speaker" ? withText(peer) : withReference(peer)))
+      .map((peer) => (secrets === "speaker" ? dropSecretReference(peer) : dropPlainPassword(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ isPasswordUnread }) => isPasswordUnread !== true)
       .map((peer) =>
         omitUndefined({
           name: peer.name,
-          session: sessionOf(peer.session, nodeName),
-          drained: drained || undefined,
+          session: buildSessionSettings(peer.session, nodeName),
+          isDrained: isDrained || undefined,
           frr: peer.frr,
         }),
       )
@@ -37,7 +37,10 @@ export function selectDesiredPeers(
 }
 
 /** Returns the session settings with the secrets in plain text. */
-function sessionOf({ password, authentication, ...settings }: PeerSession, nodeName: string): SessionSettings {
+function buildSessionSettings(
+  { password, authentication, ...settings }: PeerSession,
+  nodeName: string,
+): SessionSettings {
   return omitUndefined({
     ...settings,
     password: typeof password === "object" ? password.reveal() : password,
@@ -47,14 +50,14 @@ function sessionOf({ password, authentication, ...settings }: PeerSession, nodeN
 }
 
 /** Returns the peer with its password, and without the reference to the password Secret. */
-function withText(peer: Peer): Peer {
+function dropSecretReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr
   return { ...peer, frr }
 }
 
 /** Returns the peer without its password if it refers to a Secret. */
-function withReference(peer: Peer): Peer {
+function dropPlainPassword(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { isPasswordUnread: _, session, ...rest } = peer
   const { password: __, ...unsigned } = session

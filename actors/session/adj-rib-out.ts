@@ -32,14 +32,14 @@ export interface AdjRibOut {
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
   readonly refreshEndDue: readonly Family[]
   /** The time of each family's last route refresh, and whether another is scheduled. Mutated in place. */
-  readonly lastRefresh: Map<Family, { readonly atMs: number; due: boolean }>
+  readonly lastRefresh: Map<Family, { readonly atMs: number; isDue: boolean }>
   readonly refused: readonly RefusedRoute[]
   /** The number of desired prefixes, including refused ones. */
   readonly wanted: number
   /** The routes that the peer will have after `pending` is sent. */
   readonly baseline?: RibBaseline
   /** The last `baseline` that was sent completely. The next comparison examines only the changes since then. */
-  readonly whole?: RibBaseline
+  readonly sentBaseline?: RibBaseline
 }
 
 export interface UpdateBatchResult {
@@ -66,9 +66,16 @@ export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Fa
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
 export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
   const { context, sent } = ribOut
-  const diff = diffRibOut(routes, sent, context, ribOut.whole)
-  const { refused, wanted, whole: baseline } = diff
-  return omitUndefined({ ...ribOut, whole: undefined, baseline, pending: buildUpdates(diff, context), refused, wanted })
+  const diff = diffRibOut(routes, sent, context, ribOut.sentBaseline)
+  const { refused, wanted, baseline } = diff
+  return omitUndefined({
+    ...ribOut,
+    sentBaseline: undefined,
+    baseline,
+    pending: buildUpdates(diff, context),
+    refused,
+    wanted,
+  })
 }
 
 /**
@@ -78,14 +85,14 @@ export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[
 export function markForRefresh(
   ribOut: AdjRibOut,
   family: Family,
-  enhanced: boolean,
+  isEnhanced: boolean,
   connection: BgpConnection,
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
   for (const prefix of sent.keys())
     if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, refreshPendingKey)
-  const { whole: _, ...rest } = ribOut
-  if (!enhanced) return rest
+  const { sentBaseline: _, ...rest } = ribOut
+  if (!isEnhanced) return rest
   connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.begin })
   return { ...rest, refreshEndDue: [...new Set([...refreshEndDue, family])] }
 }
@@ -102,23 +109,23 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
       for (const family of refreshEndDue) {
         connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
       }
-      const whole = ribOut.baseline ?? ribOut.whole
+      const baseline = ribOut.baseline ?? ribOut.sentBaseline
       const done = omitUndefined<AdjRibOut>({
         ...ribOut,
-        whole,
+        sentBaseline: baseline,
         pending: undefined,
         endOfRibDue: [],
         refreshEndDue: [],
       })
       return { ribOut: done, updatesSent: updatesSent + endOfRibDue.length, hasMore: false }
     }
-    const taken = connection.write(next.value.bytes)
+    const canWrite = connection.write(next.value.bytes)
     updatesSent++
     for (const { text } of next.value.prefixes) {
       if (next.value.key === undefined) sent.delete(text)
       else sent.set(text, next.value.key)
     }
-    if (!taken) return { ribOut: { ...ribOut, isBlocked: true }, updatesSent, hasMore: false }
+    if (!canWrite) return { ribOut: { ...ribOut, isBlocked: true }, updatesSent, hasMore: false }
   }
   return { ribOut, updatesSent, hasMore: true }
 }

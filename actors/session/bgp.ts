@@ -161,7 +161,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "report-due":
         return publish(state, context)
       case "subscriber-exited":
-        return { ...state, subscribers: state.subscribers.filter((one) => !sameRef(one, message.subscriber)) }
+        return { ...state, subscribers: state.subscribers.filter((other) => !isSameRef(other, message.subscriber)) }
     }
   },
 }
@@ -179,7 +179,7 @@ function setPeers(state: BgpState, desired: readonly DesiredPeer[], context: Bgp
   for (const name of peers.keys()) {
     if (!names.has(name)) next = close(next, name, deconfigured, context)
   }
-  return scheduleReport(syncKernelRoutes(listen(next, desired, context), context), context)
+  return scheduleReport(syncKernelRoutes(reconcileListenersAndAdvertisers(next, desired, context), context), context)
 }
 
 /**
@@ -215,12 +215,16 @@ function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   return state
 }
 
-const listen = (state: BgpState, desired: readonly DesiredPeer[], context: BgpContext): BgpState => {
-  const refOf = (name: string): ActorRef<PeerMessage> | undefined => state.peers.get(name)?.ref
+const reconcileListenersAndAdvertisers = (
+  state: BgpState,
+  desired: readonly DesiredPeer[],
+  context: BgpContext,
+): BgpState => {
+  const getPeerRef = (name: string): ActorRef<PeerMessage> | undefined => state.peers.get(name)?.ref
   const started = (id: string): Message => ({ kind: "listener-started", id })
   return {
     ...state,
-    listeners: reconcileListeners(state.listeners, desired, refOf, context, started),
+    listeners: reconcileListeners(state.listeners, desired, getPeerRef, context, started),
     advertisers: reconcileRouterAdvertisers(state.advertisers, desired, context),
   }
 }
@@ -295,7 +299,7 @@ function onClosed(state: BgpState, name: string, context: BgpContext): BgpState 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
   const notification = createCease(ceaseSubcode.administrativeShutdown, shutdownText)
   const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
-  let next = listen({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
+  let next = reconcileListenersAndAdvertisers({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
   for (const [name, peer] of state.peers)
     next = close(next, name, shouldRetainRoutes(peer) ? { kind: "close-for-restart" } : shutdownRequest, context)
   return replyIfShutDown(next, context)
@@ -307,7 +311,7 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
  */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined &&
-  desired.drained !== true &&
+  desired.isDrained !== true &&
   report?.negotiated?.gracefulRestart !== false
 
 function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
@@ -317,13 +321,13 @@ function replyIfShutDown(state: BgpState, context: BgpContext): BgpState {
 }
 
 function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: BgpContext): BgpState {
-  const others = state.subscribers.filter((one) => !sameRef(one, subscriber))
+  const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
-  context.send(subscriber, reportOf(state))
+  context.send(subscriber, buildReport(state))
   return { ...state, subscribers: [...others, subscriber].slice(-subscriberLimit) }
 }
 
-const sameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
+const isSameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
 function onSessionReport(state: BgpState, received: SessionReport, context: BgpContext): BgpState {
   const entry = state.peers.get(received.name)
@@ -343,7 +347,7 @@ function scheduleReport(state: BgpState, context: BgpContext): BgpState {
 }
 
 function publish(state: BgpState, context: BgpContext): BgpState {
-  const report = reportOf(state)
+  const report = buildReport(state)
   for (const subscriber of state.subscribers) context.send(subscriber, report)
   // On a busy node the message of this timer may already wait in the mailbox, and would cause a second report.
   context.timers.cancel("report")
@@ -351,7 +355,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 }
 
 /** Builds the report. It lists a peer from its first session report until the peer is removed. */
-function reportOf(state: BgpState): BgpReport {
+function buildReport(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
   for (const { report, isClosing } of state.peers.values())
     if (report !== undefined && !isClosing) sessions.push(report)

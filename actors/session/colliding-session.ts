@@ -21,7 +21,10 @@ export interface CollidingSession {
 
 export type CollidingSessionTimer = "hold" | "keepalive"
 
-const names: Readonly<Record<CollidingSessionTimer, string>> = { hold: "second-hold", keepalive: "second-keepalive" }
+const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
+  hold: "second-hold",
+  keepalive: "second-keepalive",
+}
 
 /** The message that a timer of a `CollidingSession` has expired. */
 export interface CollidingSessionTimerMessage {
@@ -32,10 +35,10 @@ export interface CollidingSessionTimerMessage {
 /** Creates the session for a colliding inbound connection, in the Active state. */
 export const createCollidingSession = (
   config: SessionConfig,
-  known: boolean,
+  wasEstablished: boolean,
   connection: number,
 ): CollidingSession => ({
-  session: { ...createSession({ ...config, passive: true }), isStarted: true, wasEstablished: known, state: "active" },
+  session: { ...createSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
   connection,
 })
 
@@ -71,7 +74,7 @@ function perform(
     case "set-timer": {
       const { timer, afterMs } = effect
       if (timer === "hold" || timer === "keepalive") {
-        context.timers.set(names[timer], afterMs, { kind: "second-timer", timer })
+        context.timers.set(timerNames[timer], afterMs, { kind: "second-timer", timer })
       }
       return false
     }
@@ -86,5 +89,5 @@ function perform(
 }
 
 export function cancelCollidingSessionTimers({ timers }: Context<CollidingSessionTimerMessage>): void {
-  for (const name of Object.values(names)) timers.cancel(name)
+  for (const name of Object.values(timerNames)) timers.cancel(name)
 }

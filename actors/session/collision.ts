@@ -122,8 +122,8 @@ function closeCollided(connection: BgpConnection | undefined): void {
 function replaceFirst(state: PeerState, second: CollidingSession, context: PeerContext): PeerState {
   const { session: before, second: _, ...rest } = state
   if (before === undefined) return state
-  const connecting = before.state === "connect"
-  if (connecting) getConnection(state)?.finish()
+  const isConnecting = before.state === "connect"
+  if (isConnecting) getConnection(state)?.finish()
   else closeCollided(getConnection(state))
   cancelCollidingSessionTimers(context)
   const { config, failures } = before
@@ -134,5 +134,5 @@ function replaceFirst(state: PeerState, second: CollidingSession, context: PeerC
     { kind: "state-changed", from: before.state, to: session.state },
   ]
   const next: PeerState = { ...rest, session, connection: second.connection, isInbound: true }
-  return effects.reduce<PeerState>((so, effect) => performEffect(so, effect, context), next)
+  return effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), next)
 }

@@ -74,7 +74,7 @@ export const openConnection = (
     options,
     on,
     (handlers) => environment.network.connectTcp(target, handlers),
-    (error, open) => describe(error, target, open),
+    (error, isOpen) => describeConnectionError(error, target, isOpen),
   )
 
 /** Takes over a connection that the peer has opened, and returns the first event for the session. */
@@ -92,22 +92,22 @@ export function adoptConnection(
     describeNetworkError,
     true,
   )
-  return { connection, opened: connection.opening() ?? { kind: "tcp-closed", error: noLocal } }
+  return { connection, opened: connection.buildOpenedEvent() ?? { kind: "tcp-closed", error: noLocalAddressError } }
 }
 
-const noLocal = "the connection has no local address"
+const noLocalAddressError = "the connection has no local address"
 
 function createConnection(
   environment: Environment,
   { counters, shouldKeepUpdates }: BgpConnectionOptions,
   on: BgpConnectionHandlers,
-  begin: (handlers: TcpHandlers) => TcpConnection,
-  explain: (error: NetworkError, open: boolean) => string,
+  startTcp: (handlers: TcpHandlers) => TcpConnection,
+  explain: (error: NetworkError, isOpen: boolean) => string,
   isOpen = false,
-): BgpConnection & { readonly opening: () => Event | undefined } {
+): BgpConnection & { readonly buildOpenedEvent: () => Event | undefined } {
   const reader = new FrameReader()
   let fourOctet = false
-  let open = isOpen
+  let isConnected = isOpen
   let ignoresInput = false
   let pendingChunks = 0
   let isClosed = false
@@ -115,12 +115,12 @@ function createConnection(
   /** Cancels the Send Hold Timer. Defined while the socket's buffer is full. */
   let cancelSendHold: (() => void) | undefined
 
-  const tcp = begin({
+  const tcp = startTcp({
     opened() {
-      open = true
+      isConnected = true
       if (ignoresInput) return
-      const event = opening()
-      if (event === undefined) fail(noLocal)
+      const event = buildOpenedEvent()
+      if (event === undefined) fail(noLocalAddressError)
       else on.events([event])
     },
     data(bytes) {
@@ -128,14 +128,16 @@ function createConnection(
       const frames = reader.push(bytes)
       const events: Event[] = []
       for (const message of frames.messages) {
-        const event = eventOf(message)
+        const event = decodeEvent(message)
         // Coalesce events that only reset the hold timer. A full table would cause thousands.
-        const bare = event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
-        const isRepeat = bare && events.at(-1)?.kind === event.kind
+        const onlyResetsHoldTimer =
+          event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
+        const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind
         if (!isRepeat) events.push(event)
-        if (event.kind === "protocol-error") return last(events)
+        if (event.kind === "protocol-error") return deliverLastEvents(events)
       }
-      if (frames.error !== undefined) return last([...events, { kind: "protocol-error", error: frames.error }])
+      if (frames.error !== undefined)
+        return deliverLastEvents([...events, { kind: "protocol-error", error: frames.error }])
       if (events.length === 0) return
       pendingChunks++
       if (pendingChunks === maxPendingChunks) tcp.pause?.()
@@ -149,38 +151,39 @@ function createConnection(
       isClosed = true
       stopSendHold()
       stopLinger()
-      if (!ignoresInput) last([omitUndefined({ kind: "tcp-closed", error: error && explain(error, open) })])
+      if (!ignoresInput)
+        deliverLastEvents([omitUndefined({ kind: "tcp-closed", error: error && explain(error, isConnected) })])
       on.onClosed()
     },
   })
 
-  function last(events: readonly Event[]): void {
+  function deliverLastEvents(events: readonly Event[]): void {
     ignoresInput = true
     on.events(events)
   }
 
   function fail(error: string): void {
-    last([{ kind: "tcp-closed", error }])
+    deliverLastEvents([{ kind: "tcp-closed", error }])
     tcp.destroy()
   }
 
-  function opening(): Event | undefined {
-    const local = localOf()
-    return local === undefined ? undefined : { kind: "tcp-opened", local, ...identifierOf() }
+  function buildOpenedEvent(): Event | undefined {
+    const local = getLocalAddress()
+    return local === undefined ? undefined : { kind: "tcp-opened", local, ...selectIdentifier() }
   }
 
-  function localOf(): Ip | undefined {
+  function getLocalAddress(): Ip | undefined {
     return tcp.local === undefined ? undefined : parseIp(tcp.local.address)
   }
 
   /** Selects an IPv4 address of the interface as the BGP Identifier of an IPv6 session, as MetalLB does. */
-  function identifierOf(): { readonly identifier?: Ip } {
+  function selectIdentifier(): { readonly identifier?: Ip } {
     const ips = (tcp.interfaceAddresses ?? []).map((text) => parseIp(text))
     const identifier = ips.find((ip) => ip !== undefined && getIpFamily(ip) === "ipv4")
     return tcp.local?.address.includes(":") === true && identifier !== undefined ? { identifier } : {}
   }
 
-  function put(bytes: Uint8Array): boolean {
+  function writeBytes(bytes: Uint8Array): boolean {
     counters.sent.count(bytes)
     const canWrite = tcp.send(bytes)
     if (!canWrite && !isClosed)
@@ -195,30 +198,30 @@ function createConnection(
     cancelSendHold = undefined
   }
 
-  function eventOf(bytes: Uint8Array): Event {
+  function decodeEvent(bytes: Uint8Array): Event {
     counters.received.count(bytes)
     const message = decode(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
     if (message.value.kind === "open") fourOctet = supportsFourOctetAs(message.value)
     if (shouldKeepUpdates && message.value.kind === "update") return { kind: "update", update: message.value }
-    return asEvent(message.value)
+    return toEvent(message.value)
   }
 
   return {
-    opening,
+    buildOpenedEvent,
     get local() {
-      return localOf()
+      return getLocalAddress()
     },
     get localEnd() {
       // Before the connection is open, the kernel returns an invalid address, and Node would cache it.
-      return open ? tcp.local : undefined
+      return isConnected ? tcp.local : undefined
     },
     remoteEnd: tcp.remote,
     get interfaceAddresses() {
       return tcp.interfaceAddresses ?? []
     },
-    send: (message) => put(encode(message, { fourOctet })),
-    write: put,
+    send: (message) => writeBytes(encode(message, { fourOctet })),
+    write: writeBytes,
     acknowledge() {
       if (pendingChunks === maxPendingChunks) tcp.resume?.()
       pendingChunks = Math.max(0, pendingChunks - 1)
@@ -227,7 +230,7 @@ function createConnection(
       ignoresInput = true
       if (isClosed) return
       tcp.resume?.()
-      if (!open) return tcp.destroy()
+      if (!isConnected) return tcp.destroy()
       tcp.end()
       stopLinger = environment.timers.after(lingerMs, () => tcp.destroy())
     },
@@ -239,7 +242,7 @@ function createConnection(
   }
 }
 
-function asEvent(message: ReceivedMessage): Event {
+function toEvent(message: ReceivedMessage): Event {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }
@@ -253,8 +256,8 @@ function asEvent(message: ReceivedMessage): Event {
   }
 }
 
-function describe(error: NetworkError, target: TcpTarget, open: boolean): string {
-  if (open) return describeNetworkError(error)
+function describeConnectionError(error: NetworkError, target: TcpTarget, isOpen: boolean): string {
+  if (isOpen) return describeNetworkError(error)
   if (error.code === "EADDRNOTAVAIL" && target.sourceAddress !== undefined) {
     return `address "${target.sourceAddress}" doesn't exist on this host`
   }

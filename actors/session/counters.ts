@@ -14,13 +14,13 @@ export class MessageCounter {
   }
 
   get counts(): MessageCounts {
-    const of = (type: number): number => this.#byType.get(type) ?? 0
+    const getCount = (type: number): number => this.#byType.get(type) ?? 0
     return {
-      opens: of(messageType.open),
-      updates: of(messageType.update),
-      notifications: of(messageType.notification),
-      keepalives: of(messageType.keepalive),
-      routeRefreshes: of(messageType.routeRefresh),
+      opens: getCount(messageType.open),
+      updates: getCount(messageType.update),
+      notifications: getCount(messageType.notification),
+      keepalives: getCount(messageType.keepalive),
+      routeRefreshes: getCount(messageType.routeRefresh),
       total: this.#total,
     }
   }

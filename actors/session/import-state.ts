@@ -24,7 +24,7 @@ export interface RouteImportState {
   readonly context: ImportContext
   /** The imported routes. Mutated in place. */
   readonly rib: RibIn
-  readonly publication: { due: boolean }
+  readonly publication: { isDue: boolean }
 }
 
 /**
@@ -50,7 +50,7 @@ export function createImportState(
       extendedNextHop: negotiated.extendedNextHop,
     },
     rib: emptyRibIn(rejected),
-    publication: { due: false },
+    publication: { isDue: false },
   }
 }
 
@@ -66,7 +66,7 @@ export function collectPeerImports(
   return omitUndefined({
     peer,
     table: settings.table,
-    external: context.myASN !== context.peerASN,
+    isExternal: context.myASN !== context.peerASN,
     peerRouterId: negotiated.peerIdentifier,
     device,
     routes: [...rib.routes.values()],
@@ -87,7 +87,7 @@ export const buildImportReport = (
 ): ImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
-  surplus: importing?.rib.surplus ?? false,
+  surplus: importing?.rib.isOverLimit ?? false,
   // Copy the mutable counters, because reports are compared.
   rejected: { ...rejected },
 })

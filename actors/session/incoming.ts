@@ -14,7 +14,7 @@ export interface InboundConnection {
 /** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
 const maxBufferedBytes = 8_192
 /** The time within which a session must adopt the connection. Otherwise it is closed. */
-const takenWithinMs = 5_000
+const adoptTimeoutMs = 5_000
 /** Time for the peer to read the NOTIFICATION before the socket is destroyed. */
 const lingerMs = 1_000
 
@@ -26,14 +26,14 @@ export function receiveConnection(
 ): TcpHandlers {
   let handlers: TcpHandlers | undefined
   let buffered: Uint8Array[] = []
-  let over: { readonly error?: NetworkError } | undefined
-  const stopWaiting = environment.timers.after(takenWithinMs, () => tcp.destroy())
+  let closure: { readonly error?: NetworkError } | undefined
+  const stopWaiting = environment.timers.after(adoptTimeoutMs, () => tcp.destroy())
 
   function flush(): void {
     const waiting = buffered
     buffered = []
     for (const bytes of waiting) handlers?.data(bytes)
-    if (over !== undefined) handlers?.closed(over.error)
+    if (closure !== undefined) handlers?.closed(closure.error)
   }
 
   const incoming: InboundConnection = {
@@ -41,7 +41,7 @@ export function receiveConnection(
     take(on) {
       stopWaiting()
       handlers = on
-      if (buffered.length > 0 || over !== undefined) environment.immediate(flush)
+      if (buffered.length > 0 || closure !== undefined) environment.immediate(flush)
       return tcp
     },
     refuse(notification) {
@@ -62,7 +62,7 @@ export function receiveConnection(
     drained: () => handlers?.drained?.(),
     closed(error) {
       stopWaiting()
-      over = error === undefined ? {} : { error }
+      closure = error === undefined ? {} : { error }
       if (handlers !== undefined && buffered.length === 0) handlers.closed(error)
     },
   }

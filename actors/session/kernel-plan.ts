@@ -31,7 +31,7 @@ export const maxRoutingRules = 1_024
 export interface PeerImports {
   readonly peer: string
   readonly table: number
-  readonly external: boolean
+  readonly isExternal: boolean
   readonly peerRouterId: Ip
   /** Interface for link-local next hops. */
   readonly device?: string
@@ -58,9 +58,9 @@ export interface KernelRoutingState {
 export interface KernelRoutingPlan extends KernelRoutingState {
   readonly unreachable: number
   /** The error for the first unreachable next hop. */
-  readonly reasons?: string
+  readonly unreachableError?: string
   /** The number of policy routing rules that are left out because they exceed `maxRoutingRules`. */
-  readonly rulesLeft: number
+  readonly omittedRules: number
 }
 
 export const toRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
@@ -75,62 +75,67 @@ export function planKernelRoutes(
 ): KernelRoutingPlan {
   const candidates = new Map<
     string,
-    { readonly table: number; readonly prefix: string; readonly by: PathCandidate[] }
+    { readonly table: number; readonly prefix: string; readonly paths: PathCandidate[] }
   >()
   const hops = new Map<PathCandidate, NextHop>()
   let unreachable = 0
-  let reasons: string | undefined
-  for (const { peer, table, external, peerRouterId, device, routes } of imports) {
+  let unreachableError: string | undefined
+  for (const { peer, table, isExternal, peerRouterId, device, routes } of imports) {
     for (const route of routes) {
       const hop = reach(route.nextHop, device)
       if (!hop.ok) {
         unreachable++
-        reasons ??= hop.error
+        unreachableError ??= hop.error
         continue
       }
       const key = `${table} ${route.prefix.text}`
-      const known = candidates.get(key) ?? { table, prefix: route.prefix.text, by: [] }
-      const candidate = { route, peer, external, peerRouterId }
-      known.by.push(candidate)
+      const known = candidates.get(key) ?? { table, prefix: route.prefix.text, paths: [] }
+      const candidate = { route, peer, isExternal, peerRouterId }
+      known.paths.push(candidate)
       hops.set(candidate, hop.value)
       candidates.set(key, known)
     }
   }
   const routes = new Map<string, KernelRoute>()
-  for (const { table, prefix, by } of candidates.values()) {
-    const best = selectBestPaths(by).map((candidate) => hops.get(candidate))
-    const route = { table, prefix, metric: importMetric, nextHops: distinct(best.filter((hop) => hop !== undefined)) }
+  for (const { table, prefix, paths } of candidates.values()) {
+    const best = selectBestPaths(paths).map((candidate) => hops.get(candidate))
+    const route = {
+      table,
+      prefix,
+      metric: importMetric,
+      nextHops: selectDistinctHops(best.filter((hop) => hop !== undefined)),
+    }
     routes.set(toRouteKey(route), route)
   }
-  return omitUndefined({ routes, ...planRules(announced), unreachable, reasons })
+  return omitUndefined({ routes, ...planRules(announced), unreachable, unreachableError })
 }
 
-const hopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`
+const toHopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} ${interfaceIndex}`
 
-const distinct = (hops: readonly NextHop[]): readonly NextHop[] =>
-  [...new Map(hops.map((hop) => [hopKey(hop), hop])).values()].slice(0, maxNextHops)
+const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
+  [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the fewest policy rules that cover exactly these source addresses. */
-function planRules(announced: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "rulesLeft"> {
+function planRules(announced: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRule>()
-  let rulesLeft = 0
+  let omittedRules = 0
   const add = (rule: KernelRule): void => {
     if (rules.size < maxRoutingRules) rules.set(toRuleKey(rule), rule)
-    else rulesLeft++
+    else omittedRules++
   }
-  for (const [table, ofTable] of Map.groupBy(announced, (one) => one.table)) {
-    for (const from of covered(ofTable.flatMap(({ sources = [] }) => sources))) {
+  for (const [table, ofTable] of Map.groupBy(announced, (source) => source.table)) {
+    for (const from of aggregateCidrs(ofTable.flatMap(({ sources = [] }) => sources))) {
       add({ from, table: mainTable, priority: mainFirstPriority, suppressPrefixLength: 0 })
       add({ from, table, priority: routingRulePriority })
     }
-    for (const from of covered(ofTable.flatMap(({ prefixes }) => prefixes))) {
+    for (const from of aggregateCidrs(ofTable.flatMap(({ prefixes }) => prefixes))) {
       add({ from, table, priority: routingRulePriority })
     }
   }
-  return { rules, rulesLeft }
+  return { rules, omittedRules }
 }
 
-const covered = (texts: readonly string[]): readonly string[] =>
+const aggregateCidrs = (texts: readonly string[]): readonly string[] =>
   aggregatePrefixes(texts.map((text) => parsePrefix(text)).filter((prefix) => prefix !== undefined)).map(
     ({ text }) => text,
   )
@@ -139,19 +144,19 @@ const covered = (texts: readonly string[]): readonly string[] =>
  * Returns the changes that lead from `current` to `wanted`. Additions come before removals, so that there is a route at
  * every moment.
  */
-export function diffKernelState(now: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {
+export function diffKernelState(current: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {
-    const known = now.routes.get(key)
-    if (known === undefined || !sameHops(known, route)) changes.push({ kind: "set-route", route })
+    const known = current.routes.get(key)
+    if (known === undefined || !hasSameHops(known, route)) changes.push({ kind: "set-route", route })
   }
-  for (const [key, rule] of wanted.rules) if (!now.rules.has(key)) changes.push({ kind: "set-rule", rule })
-  for (const [key, rule] of now.rules) if (!wanted.rules.has(key)) changes.push({ kind: "remove-rule", rule })
-  for (const [key, route] of now.routes) if (!wanted.routes.has(key)) changes.push({ kind: "remove-route", route })
+  for (const [key, rule] of wanted.rules) if (!current.rules.has(key)) changes.push({ kind: "set-rule", rule })
+  for (const [key, rule] of current.rules) if (!wanted.rules.has(key)) changes.push({ kind: "remove-rule", rule })
+  for (const [key, route] of current.routes) if (!wanted.routes.has(key)) changes.push({ kind: "remove-route", route })
   return changes
 }
 
 /** Compares next hops regardless of order. */
-const sameHops = (a: KernelRoute, b: KernelRoute): boolean =>
+const hasSameHops = (a: KernelRoute, b: KernelRoute): boolean =>
   a.nextHops.length === b.nextHops.length &&
-  new Set(a.nextHops.map(hopKey)).symmetricDifference(new Set(b.nextHops.map(hopKey))).size === 0
+  new Set(a.nextHops.map(toHopKey)).symmetricDifference(new Set(b.nextHops.map(toHopKey))).size === 0

@@ -129,10 +129,10 @@ function scheduleReconcile(state: KernelRoutesState, context: KernelContext): vo
 /** Rereads the kernel's state and repairs differences. */
 function verify(state: KernelRoutesState, context: KernelContext): void {
   const { plan, installed } = state
-  const idle = plan === undefined || plan.routes.size + plan.rules.size + plan.unreachable === 0
+  const isIdle = plan === undefined || plan.routes.size + plan.rules.size + plan.unreachable === 0
   if (
     state.pending.length > 0 ||
-    (idle && installed !== undefined && installed.routes.size + installed.rules.size === 0)
+    (isIdle && installed !== undefined && installed.routes.size + installed.rules.size === 0)
   )
     return
   read(state, context)
@@ -148,9 +148,9 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.failed = 0
   state.error = undefined
   state.pending = [...diffKernelState(installed, plan)].reverse()
-  if (plan.reasons !== undefined) recordError(state, plan.reasons, context.log)
-  if (plan.rulesLeft > 0) {
-    const error = `${plan.rulesLeft} Service addresses have no routing rule because the limit is ${maxRoutingRules}; advertise aggregated prefixes`
+  if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
+  if (plan.omittedRules > 0) {
+    const error = `${plan.omittedRules} Service addresses have no routing rule because the limit is ${maxRoutingRules}; advertise aggregated prefixes`
     recordError(state, error, context.log)
   }
   applyBatch(state, context)
@@ -160,11 +160,11 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
 function createResolver(routing: KernelRoutingApi): NextHopResolver {
   const known = new Map<string, ReturnType<NextHopResolver>>()
   return (nextHop, device) => {
-    const linkLocal = isIpv6LinkLocal(nextHop)
-    const key = linkLocal ? `${nextHop}%${device}` : nextHop
+    const isLinkLocal = isIpv6LinkLocal(nextHop)
+    const key = isLinkLocal ? `${nextHop}%${device}` : nextHop
     const before = known.get(key)
     if (before !== undefined) return before
-    const reached = routing.reach(nextHop, linkLocal ? device : undefined)
+    const reached = routing.reach(nextHop, isLinkLocal ? device : undefined)
     const result = reached.ok
       ? ok({ gateway: reached.value.gateway ?? nextHop, interfaceIndex: reached.value.interfaceIndex })
       : err(reached.error.message)
@@ -177,9 +177,9 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
   const { routing } = context.environment
   const { installed, pending } = state
   if (routing === undefined || installed === undefined) return
-  const some = pending.splice(-changesPerBatch).reverse()
-  for (const [i, outcome] of routing.apply(some).entries()) {
-    const change = some[i]
+  const batch = pending.splice(-changesPerBatch).reverse()
+  for (const [i, outcome] of routing.apply(batch).entries()) {
+    const change = batch[i]
     if (change === undefined) continue
     if (outcome.ok) {
       state.changed++

@@ -98,7 +98,7 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
       case "retry":
         return reopen(state, context)
       case "check-device":
-        return state.listener === undefined || deviceIndexOf(state, context) === state.deviceIndex
+        return state.listener === undefined || getDeviceIndex(state, context) === state.deviceIndex
           ? state
           : reopen(state, context)
     }
@@ -106,7 +106,7 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
   stop: ({ listener }) => listener?.close(),
 }
 
-const deviceIndexOf = ({ config: { at } }: ListenerState, { environment }: Context<ListenerMessage>) =>
+const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: Context<ListenerMessage>) =>
   at.device === undefined ? undefined : environment.network.interfaceIndex?.(at.device)
 
 async function reopen(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
@@ -124,7 +124,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
     ttl: hasOptions ? maxTtl : undefined,
     onlyIpv6: (hasOptions && at.address === "::") || undefined,
   })
-  const deviceIndex = deviceIndexOf(state, context)
+  const deviceIndex = getDeviceIndex(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
       receiveConnection(environment, tcp, (incoming) =>
@@ -132,9 +132,9 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
           kind: "accepted",
           incoming,
           secure(minimumTtl) {
-            const done = tcp.setMinimumTtl?.(minimumTtl)
-            if (done === undefined) return "TTL security is not supported on this host"
-            return done.ok ? undefined : done.error.message
+            const result = tcp.setMinimumTtl?.(minimumTtl)
+            if (result === undefined) return "TTL security is not supported on this host"
+            return result.ok ? undefined : result.error.message
           },
         }),
       ),
@@ -142,17 +142,17 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   })
   const { error: _, listener: _old, ...rest } = state
   if (opened.ok) {
-    context.log.info("listening for BGP peers", { op: "listen", ...logFields(state) })
+    context.log.info("listening for BGP peers", { op: "listen", ...buildLogFields(state) })
     return { ...rest, listener: opened.value, deviceIndex, keyed: new Set() }
   }
   const error = describeNetworkError(opened.error)
   if (error !== state.error)
-    context.log.error("cannot listen for BGP peers", { op: "listen", ...logFields(state), error })
+    context.log.error("cannot listen for BGP peers", { op: "listen", ...buildLogFields(state), error })
   context.timers.set("retry", retryMs, { kind: "retry" })
   return { ...rest, error }
 }
 
-const logFields = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
+const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
   omitUndefined({ address: at.address, port: at.port, vrf: at.device })
 
 /** Installs each peer's key on the socket before admitting the peer, so that no connection is accepted unsigned. */
@@ -173,13 +173,14 @@ function admit(
       notify(admission, `peer ${other.name} already listens for ${address} on the same port`)
       continue
     }
-    const wanted = key.md5Password !== undefined || key.authentication !== undefined
-    const set = wanted || state.keyed.has(address) ? listener?.setKey?.(address, key) : undefined
-    if (set?.ok === true && wanted) keyed.add(address)
-    const unsigned = listener !== undefined && wanted && set?.ok !== true
-    const error = set?.ok === false ? set.error.message : "TCP MD5 and TCP-AO are not supported on this host"
-    notify(admission, unsigned ? `${name}: ${error}` : state.error)
-    if (!unsigned) admitted.set(address, admission)
+    const needsKey = key.md5Password !== undefined || key.authentication !== undefined
+    const keyResult = needsKey || state.keyed.has(address) ? listener?.setKey?.(address, key) : undefined
+    if (keyResult?.ok === true && needsKey) keyed.add(address)
+    const isKeyMissing = listener !== undefined && needsKey && keyResult?.ok !== true
+    const error =
+      keyResult?.ok === false ? keyResult.error.message : "TCP MD5 and TCP-AO are not supported on this host"
+    notify(admission, isKeyMissing ? `${name}: ${error}` : state.error)
+    if (!isKeyMissing) admitted.set(address, admission)
   }
   for (const address of state.keyed) if (!admitted.has(address)) listener?.setKey?.(address, {})
   return { ...state, admitted, keyed }
@@ -195,8 +196,8 @@ function onAccept(
   if (admission === undefined)
     return refuse(state, incoming, "no BGPPeer of this node accepts connections from this address", context)
   const { minimumTtl, ref } = admission
-  const insecure = minimumTtl === undefined ? undefined : secure(minimumTtl)
-  if (insecure !== undefined) return refuse(state, incoming, insecure, context)
+  const ttlError = minimumTtl === undefined ? undefined : secure(minimumTtl)
+  if (ttlError !== undefined) return refuse(state, incoming, ttlError, context)
   context.send(ref, { kind: "incoming", incoming })
   return { ...state, accepted: state.accepted + 1 }
 }
@@ -213,7 +214,7 @@ function refuse(
   const nowMs = environment.clock.monotonicMs()
   if (nowMs - state.refusalLoggedMs < refusalEveryMs) return { ...state, refused }
   const from = incoming.remote.address
-  log.warn("BGP connection refused", { op: "accept", from, ...logFields(state), refused, error })
+  log.warn("BGP connection refused", { op: "accept", from, ...buildLogFields(state), refused, error })
   return { ...state, refused, refusalLoggedMs: nowMs }
 }
 

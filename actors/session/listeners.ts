@@ -23,15 +23,15 @@ export type Listeners = ReadonlyMap<string, ListenerEntry>
 type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: ConnectionAdmission[] }
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
-function desiredListeners(
+function listDesiredListeners(
   peers: readonly DesiredPeer[],
-  refOf: (name: string) => ActorRef<PeerMessage> | undefined,
+  getPeerRef: (name: string) => ActorRef<PeerMessage> | undefined,
 ): ReadonlyMap<string, DesiredListener> {
   const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
     const { listenPort, address, vrf, password, authentication, ttlSecurityHops } = session
     const wildcard = getWildcardAddress(address)
-    const ref = refOf(name)
+    const ref = getPeerRef(name)
     if (listenPort === undefined || wildcard === undefined || ref === undefined) continue
     const id = ["listener", wildcard === "::" ? "ipv6" : "ipv4", listenPort, ...(vrf === undefined ? [] : [vrf])].join(
       ":",
@@ -56,11 +56,11 @@ function desiredListeners(
 export function reconcileListeners<M>(
   listeners: Listeners,
   peers: readonly DesiredPeer[],
-  refOf: (name: string) => ActorRef<PeerMessage> | undefined,
+  getPeerRef: (name: string) => ActorRef<PeerMessage> | undefined,
   context: Context<M>,
   started: (id: string) => M,
 ): Listeners {
-  const desired = desiredListeners(peers, refOf)
+  const desired = listDesiredListeners(peers, getPeerRef)
   const next = new Map<string, ListenerEntry>()
   for (const [id, { ref }] of listeners) if (!desired.has(id)) context.stop(ref)
   for (const [id, { at, admissions }] of desired) {

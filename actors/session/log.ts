@@ -6,7 +6,7 @@ import type { Log } from "../../supervision/actor.ts"
 import type { DesiredPeer } from "./messages.ts"
 
 /** Returns MetalLB's log fields for a peer. */
-const keys = ({ session }: DesiredPeer): Record<string, unknown> => ({
+const buildLogFields = ({ session }: DesiredPeer): Record<string, unknown> => ({
   peer: session.address,
   localASN: session.myASN,
   peerASN: session.peerASN,
@@ -14,24 +14,24 @@ const keys = ({ session }: DesiredPeer): Record<string, unknown> => ({
 
 export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effect, { kind: "state-changed" }>): void {
   const { from, to, reason } = change
-  if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...keys(peer) })
+  if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...buildLogFields(peer) })
   if (reason === undefined) return
   if (reason.kind === "notification-received") {
     const error = describeNotification(reason.notification)
-    log.error("peer sent notification, closing session", { event: "peerNotification", ...keys(peer), error })
+    log.error("peer sent notification, closing session", { event: "peerNotification", ...buildLogFields(peer), error })
   }
   const error = describeDownReason(reason)
-  if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...keys(peer), error })
+  if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...buildLogFields(peer), error })
   else if (reason.kind !== "stopped" && reason.kind !== "restarting")
-    log.error("failed to connect to peer", { op: "connect", ...keys(peer), error })
+    log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
 }
 
 /** Logs that a session ended with pending UPDATEs. The next session sends them. */
 export const logUnsentRoutes = (log: Log, peer: DesiredPeer, error: string): void =>
-  log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), error })
+  log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
 
 /** Maximum number of refused prefixes that are logged individually. */
-const refusalsLogged = 10
+const maxLoggedRefusals = 10
 
 export function logRefusedRoutes(
   log: Log,
@@ -41,15 +41,15 @@ export function logRefusedRoutes(
 ): void {
   const known = new Set(before.map(({ prefix, reasons }) => `${prefix} ${reasons}`))
   const fresh = now.filter(({ prefix, reasons }) => !known.has(`${prefix} ${reasons}`))
-  for (const { prefix, reasons } of fresh.slice(0, refusalsLogged)) {
-    log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), prefix, error: reasons })
+  for (const { prefix, reasons } of fresh.slice(0, maxLoggedRefusals)) {
+    log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), prefix, error: reasons })
   }
-  if (fresh.length > refusalsLogged) {
-    const error = `${fresh.length - refusalsLogged} more prefixes cannot be announced`
-    log.error("failed to send BGP update", { op: "sendUpdate", ...keys(peer), error })
+  if (fresh.length > maxLoggedRefusals) {
+    const error = `${fresh.length - maxLoggedRefusals} more prefixes cannot be announced`
+    log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
   }
 }
 
 /** Logs that a peer exceeded its prefix limit. */
 export const logPrefixLimit = (log: Log, peer: DesiredPeer, maximum: number): void =>
-  log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...keys(peer), maximum })
+  log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...buildLogFields(peer), maximum })

@@ -48,7 +48,7 @@ export interface DesiredPeer {
    * True if the node is drained. Removed routes are then first advertised with GRACEFUL_SHUTDOWN (RFC 8326), and
    * withdrawn later.
    */
-  readonly drained?: true
+  readonly isDrained?: true
   /** Additional settings for the FRR backends. */
   readonly frr?: FrrPeerSettings
 }
@@ -60,7 +60,7 @@ export interface BfdPathState {
   /** Number of BFD path failures. An increase closes the BGP session. */
   readonly losses: number
   /** True if the BFD session is Up. A change to true skips the connect back-off. */
-  readonly up: boolean
+  readonly isUp: boolean
 }
 
 /** The settings of a BGPPeer, with secrets in plain text. Never log them. */

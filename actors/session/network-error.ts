@@ -1,7 +1,7 @@
 import type { NetworkError } from "../../supervision/environment.ts"
 
 /** Texts of `strerror`. Node's own message only repeats the code: `connect ECONNREFUSED 192.0.2.1:179`. */
-const words: Readonly<Record<string, string>> = {
+const errorTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset by peer",
   EHOSTUNREACH: "no route to host",
@@ -10,6 +10,6 @@ const words: Readonly<Record<string, string>> = {
 
 /** Formats an error with its code: `connection refused (ECONNREFUSED)`. */
 export function describeNetworkError({ code, message }: NetworkError): string {
-  const text = message.includes(code) ? (words[code] ?? message) : message
+  const text = message.includes(code) ? (errorTexts[code] ?? message) : message
   return text.includes(code) ? text : `${text} (${code})`
 }

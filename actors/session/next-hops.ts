@@ -18,7 +18,7 @@ interface Facts {
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
 export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> {
-  return { ipv4: nextHopOf("ipv4", facts), ipv6: nextHopOf("ipv6", facts) }
+  return { ipv4: selectNextHop("ipv4", facts), ipv6: selectNextHop("ipv6", facts) }
 }
 
 /** Returns true if a family differs from the connection's, so that its next hop must come from the interface. */
@@ -32,31 +32,31 @@ export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAd
   return before.nextHop !== next.nextHop && !interfaceAddresses.includes(before.nextHop)
 }
 
-const names: Readonly<Record<Family, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
+const familyNames: Readonly<Record<Family, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
-function nextHopOf(family: Family, facts: Facts): NextHop {
+function selectNextHop(family: Family, facts: Facts): NextHop {
   if (!facts.families.includes(family)) return { kind: "unwanted" }
   if (!facts.negotiated.families.includes(family)) {
-    return { kind: "unreachable", reasons: `the peer does not support ${names[family]} unicast` }
+    return { kind: "unreachable", reasons: `the peer does not support ${familyNames[family]} unicast` }
   }
-  return family === "ipv4" ? ipv4Hop(facts) : ipv6Hop(facts)
+  return family === "ipv4" ? selectIpv4NextHop(facts) : selectIpv6NextHop(facts)
 }
 
 /** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
-function ipv4Hop(facts: Facts): NextHop {
+function selectIpv4NextHop(facts: Facts): NextHop {
   const { local, negotiated } = facts
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
-  const own = addresses(facts).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
+  const own = listAddresses(facts).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
-  if (negotiated.extendedNextHop) return ipv6Hop(facts)
+  if (negotiated.extendedNextHop) return selectIpv6NextHop(facts)
   const reasons =
     "the interface has no IPv4 address for the next hop, and the peer does not accept an IPv6 next hop (RFC 8950)"
   return own === undefined ? { kind: "unreachable", reasons } : { kind: "reachable", nextHop: own }
 }
 
-function ipv6Hop(facts: Facts): NextHop {
+function selectIpv6NextHop(facts: Facts): NextHop {
   const { local, peer } = facts
-  const own = addresses(facts).filter((ip) => getIpFamily(ip) === "ipv6")
+  const own = listAddresses(facts).filter((ip) => getIpFamily(ip) === "ipv6")
   const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
   const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
   if (global === undefined) {
@@ -81,7 +81,7 @@ function isOnLink(local: Ip, peer: string): boolean {
 }
 
 /** Returns the interface's addresses, without loopback addresses. */
-const addresses = ({ interfaceAddresses }: Facts): readonly Ip[] =>
+const listAddresses = ({ interfaceAddresses }: Facts): readonly Ip[] =>
   interfaceAddresses
     .map((text) => parseIp(text.split("%")[0] ?? ""))
     .filter((ip) => ip !== undefined && ip !== "::1" && !ip.startsWith("127.")) as Ip[]

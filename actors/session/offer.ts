@@ -4,14 +4,14 @@ import { type Family, getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { SessionSettings } from "./messages.ts"
 
 /** Returns the family of the TCP connection. Unnumbered sessions use IPv6. */
-const transportOf = ({ address }: SessionSettings): Family => {
+const getTransportFamily = ({ address }: SessionSettings): Family => {
   const ip = parseIp(address)
   return ip === undefined ? "ipv6" : getIpFamily(ip)
 }
 
 /** Returns the address families to advertise to the peer. */
 export const listSessionFamilies = (settings: SessionSettings): readonly Family[] =>
-  settings.families ?? [transportOf(settings)]
+  settings.families ?? [getTransportFamily(settings)]
 
 /** Returns the capabilities for the OPEN to this peer. */
 export function selectCapabilities(settings: SessionSettings): SessionCapabilityOffer {
@@ -21,7 +21,7 @@ export function selectCapabilities(settings: SessionSettings): SessionCapability
     families,
     routeRefresh: true,
     extendedMessage: true,
-    extendedNextHop: families.includes("ipv4") && transportOf(settings) === "ipv6",
+    extendedNextHop: families.includes("ipv4") && getTransportFamily(settings) === "ipv6",
     gracefulRestart: gracefulRestart && { seconds: gracefulRestart.seconds },
   })
 }

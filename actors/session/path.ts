@@ -13,19 +13,19 @@ export function bfdChangeToBgpEvents(
   session: Session | undefined,
 ): readonly Event[] {
   if (before === undefined || session === undefined) return []
-  if (now.losses > before.losses) return [bfdDownEvent(session)]
-  if (!now.up || before.up) return []
+  if (now.losses > before.losses) return [buildBfdDownEvent(session)]
+  if (!now.isUp || before.isUp) return []
   // A connection attempt that started while the path was down may take long to time out, so restart it.
   if (session.state === "connect")
-    return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, tryNow]
-  return session.state === "idle" || session.state === "active" ? [tryNow] : []
+    return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, retryEvent]
+  return session.state === "idle" || session.state === "active" ? [retryEvent] : []
 }
 
-const tryNow: Event = { kind: "retry-timer" }
+const retryEvent: Event = { kind: "retry-timer" }
 
 /** Builds Cease/BFD Down (RFC 9384 §3). It is a Hard Reset if the peer would otherwise keep the routes (RFC 8538). */
-function bfdDownEvent({ negotiated }: Session): Event {
+function buildBfdDownEvent({ negotiated }: Session): Event {
   const plain = createNotification(errorCode.cease, ceaseSubcode.bfdDown)
   const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? toHardReset(plain) : plain
-  return { kind: "protocol-error", error: { code, subcode, data, reasons: "BFD lost the path to the peer" } }
+  return { kind: "protocol-error", error: { code, subcode, data, reason: "BFD lost the path to the peer" } }
 }

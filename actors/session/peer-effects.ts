@@ -17,14 +17,14 @@ export function stepSession(state: PeerState, event: Event, context: PeerContext
   if (state.session === undefined) return state
   const [session, effects] = step(state.session, event, context.environment.random.u32())
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
-  const next = effects.reduce<PeerState>((so, effect) => performEffect(so, effect, context), {
+  const next = effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), {
     ...state,
     session,
     opens,
   })
-  const surplus =
+  const exceededFamily =
     event.kind === "update" && event.update !== undefined ? importPeerUpdate(next, event.update, context) : undefined
-  return surplus === undefined ? next : stopForPrefixLimit(surplus, next, context)
+  return exceededFamily === undefined ? next : stopForPrefixLimit(exceededFamily, next, context)
 }
 
 /** Shuts the session down because the peer exceeded its prefix limit. */
@@ -153,14 +153,17 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const next = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
   const { nextHops } = ribOut.context
-  const better = negotiated.families.filter((family) =>
+  const changedFamilies = negotiated.families.filter((family) =>
     shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),
   )
-  if (better.length === 0) return state
-  const hops = Object.fromEntries(better.map((family) => [family, next.nextHops[family]]))
+  if (changedFamilies.length === 0) return state
+  const hops = Object.fromEntries(changedFamilies.map((family) => [family, next.nextHops[family]]))
   const moved: AdjRibOut = { ...ribOut, context: { ...ribOut.context, nextHops: { ...nextHops, ...hops } } }
-  const anew = better.reduce<AdjRibOut>((so, family) => markForRefresh(so, family, false, connection), moved)
-  return advertiseRoutes({ ...state, ribOut: anew }, context)
+  const refreshed = changedFamilies.reduce<AdjRibOut>(
+    (current, family) => markForRefresh(current, family, false, connection),
+    moved,
+  )
+  return advertiseRoutes({ ...state, ribOut: refreshed }, context)
 }
 
 /** Minimum interval between route refreshes. It limits the load, because each small request resends all routes of a family. */
@@ -173,16 +176,16 @@ export function handleRouteRefresh(state: PeerState, family: Family, context: Pe
   const nowMs = context.environment.clock.monotonicMs()
   const before = ribOut.lastRefresh.get(family)
   if (before !== undefined && nowMs < before.atMs + minRefreshIntervalMs) {
-    if (!before.due) {
+    if (!before.isDue) {
       const leftMs = before.atMs + minRefreshIntervalMs - nowMs
       context.timers.set(`route-refresh ${family}`, leftMs, { kind: "route-refresh", family })
     }
-    before.due = true
+    before.isDue = true
     return state
   }
-  ribOut.lastRefresh.set(family, { atMs: nowMs, due: false })
-  const enhanced = session?.negotiated?.routeRefresh === "enhanced"
-  return advertiseRoutes({ ...state, ribOut: markForRefresh(ribOut, family, enhanced, connection) }, context)
+  ribOut.lastRefresh.set(family, { atMs: nowMs, isDue: false })
+  const isEnhanced = session?.negotiated?.routeRefresh === "enhanced"
+  return advertiseRoutes({ ...state, ribOut: markForRefresh(ribOut, family, isEnhanced, connection) }, context)
 }
 
 /** Computes the UPDATEs for the desired routes, and sends the first batch. */

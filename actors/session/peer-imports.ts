@@ -18,24 +18,24 @@ export function importPeerUpdate(state: PeerState, update: ReceivedUpdate, conte
   const { importing, desired } = state
   if (importing === undefined || desired === undefined) return undefined
   const { rib, policy, settings, publication } = importing
-  const before = rib.surplus
-  const { changed, exceeded } = importUpdate(rib, update, policy, importing.context)
-  if (changed && !publication.due) {
-    publication.due = true
+  const wasOverLimit = rib.isOverLimit
+  const { hasChanged, exceeded } = importUpdate(rib, update, policy, importing.context)
+  if (hasChanged && !publication.isDue) {
+    publication.isDue = true
     context.timers.set("publish-imports", debounceMs, { kind: "publish-imports" })
   }
   if (exceeded === undefined) return undefined
-  if (!before) logPrefixLimit(context.log, desired, settings.maximum)
+  if (!wasOverLimit) logPrefixLimit(context.log, desired, settings.maximum)
   return settings.beyondMaximum === "shutdown" ? exceeded : undefined
 }
 
 export function publishImportedRoutes(state: PeerState, context: PeerContext): PeerState {
   const { importing, desired, session, config } = state
   if (desired === undefined || importing === undefined) return state
-  importing.publication.due = false
+  importing.publication.isDue = false
   const imports = collectPeerImports(config.name, desired.session, importing, session?.negotiated)
   context.send(config.parent, omitUndefined({ kind: "imports", name: config.name, imports }))
-  const hasCapacity = importing.rib.surplus && importing.rib.routes.size < importing.settings.maximum
+  const hasCapacity = importing.rib.isOverLimit && importing.rib.routes.size < importing.settings.maximum
   if (hasCapacity) context.timers.set("request-refresh", refreshDelayMs, { kind: "request-refresh" })
   return state
 }
@@ -45,7 +45,7 @@ export function requestRouteRefresh(state: PeerState): PeerState {
   const { importing, session } = state
   const connection = getConnection(state)
   if (importing === undefined || connection === undefined || session?.negotiated?.routeRefresh === "no") return state
-  importing.rib.surplus = false
+  importing.rib.isOverLimit = false
   for (const family of session?.negotiated?.families ?? []) {
     connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.request })
   }

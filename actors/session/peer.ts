@@ -124,7 +124,7 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
     session,
     target: _target,
     ...stopped
-  } = stopSession(next, createCease(ceaseSubcodeFor(before, peer)), context)
+  } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: PeerState = {
     ...stopped,
@@ -140,7 +140,7 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
 /**
  * Selects the Cease subcode. If the peer's address changed, the old router must drop the routes instead of waiting for a restart.
  */
-const ceaseSubcodeFor = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
+const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
   before === undefined || isSameRouter(before.session, session)
     ? ceaseSubcode.otherConfigurationChange
     : ceaseSubcode.peerDeconfigured
@@ -153,7 +153,7 @@ function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: Pe
   const { gracefulShutdownRoutes: known, ...rest } = state
   const { desired, ribOut, config } = state
   const removed =
-    desired?.drained === true && ribOut !== undefined && config.drainMs > 0
+    desired?.isDrained === true && ribOut !== undefined && config.drainMs > 0
       ? findDrainingRoutes([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (removed.length === 0) {

@@ -43,7 +43,7 @@ export function buildSessionReport(state: PeerState, desired: DesiredPeer): Sess
     downs: state.downs,
     ...state.opens,
     negotiated: buildNegotiatedReport(session),
-    transport: transportOf(desired.session, connection?.localEnd, connection?.remoteEnd),
+    transport: buildTransportReport(desired.session, connection?.localEnd, connection?.remoteEnd),
     imported: desired.session.import && buildImportReport(desired.session.import, state.importing, state.rejected),
     lastNotification: state.lastNotification,
   })
@@ -56,9 +56,11 @@ export function buildSessionReport(state: PeerState, desired: DesiredPeer): Sess
 const maxCapabilities = 64
 
 export const listCapabilities = ({ capabilities }: Open): readonly CapabilityReport[] =>
-  capabilities.slice(0, maxCapabilities).map((one) => ({ code: getCapabilityCode(one), text: describeCapability(one) }))
+  capabilities
+    .slice(0, maxCapabilities)
+    .map((capability) => ({ code: getCapabilityCode(capability), text: describeCapability(capability) }))
 
-function transportOf(
+function buildTransportReport(
   settings: SessionSettings,
   local: Endpoint | undefined,
   remote: Endpoint = settings,

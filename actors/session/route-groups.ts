@@ -19,17 +19,17 @@ export function groupRoutesForPeer(peer: string, advertised: Iterable<Advertised
   const groups = new Map<string, Attributes & { readonly prefixes: string[] }>()
   for (const [prefix, route] of byPrefix) {
     const { localPref, communities, med, prepend } = route
-    const key = groupKey(route)
+    const key = toGroupKey(route)
     const group = groups.get(key)
     if (group === undefined)
-      groups.set(key, { ...attributes(localPref, communities, med, prepend), prefixes: [prefix] })
+      groups.set(key, { ...buildAttributes(localPref, communities, med, prepend), prefixes: [prefix] })
     else group.prefixes.push(prefix)
   }
   for (const { prefixes } of groups.values()) prefixes.sort()
   return [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group)
 }
 
-const groupKey = ({ localPref, communities, med, prepend }: Attributes): string =>
+const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): string =>
   `${localPref} ${communities.join(" ")} ${med ?? ""} ${prepend ?? ""}`
 
 /** Returns `groups` without the prefixes of `removed` and with those of `added`. Groups that do not change keep their identity. */
@@ -38,9 +38,9 @@ export function patchRouteGroups(
   removed: readonly RouteGroup[],
   added: readonly RouteGroup[],
 ): readonly RouteGroup[] {
-  const byKey = new Map(groups.map((group) => [groupKey(group), group]))
+  const byKey = new Map(groups.map((group) => [toGroupKey(group), group]))
   const patch = (change: RouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
-    const key = groupKey(change)
+    const key = toGroupKey(change)
     const prefixes = byKey.get(key)?.prefixes.slice() ?? []
     for (const prefix of change.prefixes) edit(prefixes, lowerBound(prefixes, prefix), prefix)
     setOrDelete(byKey, key, prefixes.length === 0 ? undefined : { ...change, prefixes })
@@ -50,7 +50,7 @@ export function patchRouteGroups(
   return [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group)
 }
 
-const attributes = (
+const buildAttributes = (
   localPref: number,
   communities: readonly string[],
   med: number | undefined,
@@ -64,21 +64,21 @@ const attributes = (
 
 /** Merges two routes for one prefix. MED, prepend and communities do not depend on the order of the Services. */
 function mergeAttributes(first: Attributes, second: Attributes): Attributes {
-  const med = lowest(first.med, second.med)
-  const prepend = lowest(first.prepend, second.prepend)
-  const known = second.communities.every((community) => first.communities.includes(community))
-  if (known && med === first.med && prepend === first.prepend) return first
-  const communities = known
+  const med = pickLowest(first.med, second.med)
+  const prepend = pickLowest(first.prepend, second.prepend)
+  const hasAllCommunities = second.communities.every((community) => first.communities.includes(community))
+  if (hasAllCommunities && med === first.med && prepend === first.prepend) return first
+  const communities = hasAllCommunities
     ? first.communities
-    : [...new Set([...first.communities, ...second.communities])].sort(byNumbers)
-  return attributes(first.localPref, communities, med, prepend)
+    : [...new Set([...first.communities, ...second.communities])].sort(compareCommunities)
+  return buildAttributes(first.localPref, communities, med, prepend)
 }
 
-const lowest = (a: number | undefined, b: number | undefined): number | undefined =>
+const pickLowest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b)
 
 /** Orders communities numerically, as in an advertisement. */
-function byNumbers(a: string, b: string): number {
+function compareCommunities(a: string, b: string): number {
   const [left, right] = [a.split(":").map(Number), b.split(":").map(Number)]
   const different = left.findIndex((part, i) => part !== right[i])
   return different < 0 ? 0 : (left[different] ?? 0) - (right[different] ?? 0)

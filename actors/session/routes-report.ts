@@ -11,15 +11,15 @@ export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjR
   if (desired === undefined) return noRoutes
   const families = listSessionFamilies(desired.session)
   const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
-  const familyIn = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
-  const skipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(familyIn(prefix))
+  const getFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
+  const isSkipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(getFamily(prefix))
   const hops = Object.entries(ribOut?.context.nextHops ?? {})
   return {
     kind: "routes-report",
     nextHops: Object.fromEntries(
       hops.flatMap(([family, hop]) => (hop.kind === "reachable" ? [[family, hop.nextHop] as const] : [])),
     ),
-    groups: buildRibView(desired.routes, ribOut?.sent ?? new Map(), skipped),
+    groups: buildRibView(desired.routes, ribOut?.sent ?? new Map(), isSkipped),
     refused: ribOut?.refused ?? [],
   }
 }

@@ -45,9 +45,9 @@ export function findDrainingRoutes(
   before: readonly RouteGroup[],
   wanted: readonly RouteGroup[],
 ): readonly RouteGroup[] {
-  const stay = new Set(wanted.flatMap(({ prefixes }) => prefixes))
+  const desiredPrefixes = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
-    const prefixes = group.prefixes.filter((prefix) => !stay.has(prefix))
+    const prefixes = group.prefixes.filter((prefix) => !desiredPrefixes.has(prefix))
     return prefixes.length === 0 ? [] : [tagGracefulShutdown({ ...group, prefixes })]
   })
 }
@@ -57,6 +57,9 @@ export function countPrefixes(settings: SessionSettings, routes: readonly RouteG
   const families = listSessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all
-  const ipv6 = families.includes("ipv6")
-  return routes.reduce((sum, { prefixes }) => sum + prefixes.filter((one) => one.includes(":") === ipv6).length, 0)
+  const isIpv6 = families.includes("ipv6")
+  return routes.reduce(
+    (sum, { prefixes }) => sum + prefixes.filter((prefix) => prefix.includes(":") === isIpv6).length,
+    0,
+  )
 }

@@ -31,19 +31,19 @@ export function resolveBgpSession(
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is not an IPv4 address`)
   // A fixed ConnectRetryTime (RFC 4271 §8.2.1.4).
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
-  const passive = settings.passive === true
+  const isPassive = settings.passive === true
   return ok({
     session: omitUndefined({
       myASN,
       peerASN,
       holdSeconds,
       // A passive session depends on the peer's attempts, so its back-off is short.
-      retry: passive
+      retry: isPassive
         ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined
           ? retry
           : { firstMs: connectMs, maxMs: connectMs },
-      passive: passive || undefined,
+      passive: isPassive || undefined,
       keepaliveSeconds,
       routerId: routerId as Ip | undefined,
       fallbackId: fallbackRouterId as Ip | undefined,

@@ -16,13 +16,13 @@ const maxTtl = 255
  */
 export function resolveTcpTarget(settings: SessionSettings, network: Network): Result<TcpTarget, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
-  const unnumbered = isUnnumbered(settings)
-  const family = familyIn(address)
-  if (!unnumbered && family === undefined) return err(`peer address "${address}" is not an IP address`)
-  if (!unnumbered && isLinkLocal(address) && device === undefined) {
+  const hasNoAddress = isUnnumbered(settings)
+  const family = getCanonicalFamily(address)
+  if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
+  if (!hasNoAddress && isLinkLocal(address) && device === undefined) {
     return err(`link-local peer address ${address} needs an interface`)
   }
-  if (sourceAddress !== undefined && familyIn(sourceAddress) !== (family ?? "ipv6")) {
+  if (sourceAddress !== undefined && getCanonicalFamily(sourceAddress) !== (family ?? "ipv6")) {
     return err(`source address "${sourceAddress}" is not in the address family of peer ${address}`)
   }
   if (password !== undefined && network.supportsTcpMd5 !== true) {
@@ -45,7 +45,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
   if (ttlSecurityHops !== undefined && !(ttlSecurityHops >= 1 && ttlSecurityHops < maxTtl)) {
     return err(`TTL security needs 1 to ${maxTtl - 1} hops, got ${ttlSecurityHops}`)
   }
-  if (settings.listenPort !== undefined && unnumbered) {
+  if (settings.listenPort !== undefined && hasNoAddress) {
     return err("an unnumbered peer cannot use a listen port, because inbound connections are matched by address")
   }
   if (settings.passive === true && settings.listenPort === undefined) {
@@ -62,7 +62,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
       address,
       port,
       timeoutMs: connectTimeoutMs,
-      unnumbered: unnumbered || undefined,
+      unnumbered: hasNoAddress || undefined,
       sourceAddress,
       md5Password: password,
       authentication,
@@ -81,7 +81,7 @@ export const isUnnumbered = ({ address, interface: device }: SessionSettings): b
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
 export const computeMinimumTtl = (hops: number): number => maxTtl + 1 - hops
 
-function familyIn(text: string): "ipv4" | "ipv6" | undefined {
+function getCanonicalFamily(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)
   return ip === text ? getIpFamily(ip) : undefined
 }

@@ -98,7 +98,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   dead: () =>
     datagrams(
       20,
-      names.map((node) => encodeMessage({ kind: "dead", node, from: "stranger", incarnation: 0xffff_ffff })),
+      names.map((node) => encodeMessage({ kind: "dead", node, from: "forger", incarnation: 0xffff_ffff })),
     ),
   array: () =>
     connections(16, (socket) => {

@@ -52,7 +52,7 @@ const maxProbed = 32
 const perNodeMs = 250
 /** Probe interval for a node that answers heartbeats. */
 const withHeartbeatsEveryMs = 5_000
-const whileSilentMs = 1_000
+const silenceIntervalMs = 1_000
 /**
  * The duration and pause of the quick rounds after a node goes silent. They last as long as an etcd election can delay
  * reports, because the controller accepts a late report only when it is repeated.
@@ -60,11 +60,11 @@ const whileSilentMs = 1_000
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
 const longSilentMs = 60_000
-const rarelyMs = 15_000
+const longSilenceIntervalMs = 15_000
 /** The interval of full rounds of probes, which include nodes that have never answered. */
-const allEveryMs = 60_000
+const fullRoundIntervalMs = 60_000
 /** The maximum lateness of a round of probes. One that ends later is discarded, because this process was paused. */
-const heldUpMs = 100
+const maxLatenessMs = 100
 
 /** The state before any node is known. */
 export const initialNodeWatch: NodeWatchSchedule = {
@@ -88,9 +88,9 @@ export function withWatchedNodes(
   const sorted = nodes.filter((name) => name !== self).toSorted()
   const after = sorted.findIndex((name) => name > self)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
-  const still = new Set(others)
-  const kept = (times: ReadonlyMap<string, number>, by: ReadonlySet<string>) =>
-    new Map([...times].filter(([name]) => by.has(name)))
+  const probed = new Set(others)
+  const filterTimes = (times: ReadonlyMap<string, number>, names: ReadonlySet<string>) =>
+    new Map([...times].filter(([name]) => names.has(name)))
   // Probe new nodes at once. A node's silence is evidence only after it has answered once.
   const isNew = others.slice(0, maxProbed).some((name) => !watch.others.includes(name))
   const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.probedAllMs
@@ -98,8 +98,8 @@ export function withWatchedNodes(
     ...watch,
     others,
     probedAllMs,
-    answeredMs: kept(watch.answeredMs, existing),
-    silentSinceMs: kept(watch.silentSinceMs, still),
+    answeredMs: filterTimes(watch.answeredMs, existing),
+    silentSinceMs: filterTimes(watch.silentSinceMs, probed),
   }
 }
 
@@ -111,10 +111,10 @@ export function applyHeartbeats(
 ): { readonly watch: NodeWatchSchedule; readonly next: ProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: hasBecomeSilent ? immediateRound(watch) : planProbeRound(watch, nowMs) }
+  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planProbeRound(watch, nowMs) }
 }
 
-const immediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
+const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
@@ -126,17 +126,17 @@ export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRo
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
     if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
-      return { ...immediateRound(watch), inMs: newSilence.pauseMs }
-    const recent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
-    return { nodes: all, isThorough: true, inMs: recent ? whileSilentMs : rarelyMs }
+      return { ...planImmediateRound(watch), inMs: newSilence.pauseMs }
+    const isRecent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
+    return { nodes: all, isThorough: true, inMs: isRecent ? silenceIntervalMs : longSilenceIntervalMs }
   }
   const watched = others.slice(0, watchedNodes)
   const soonMs = nowMs + perNodeMs * Math.max(1, watched.length)
-  const dueMs = (name: string) =>
+  const getDueMs = (name: string) =>
     responsive.has(name) ? (answeredMs.get(name) ?? Number.POSITIVE_INFINITY) + withHeartbeatsEveryMs : soonMs
-  const allDueMs = probedAllMs + allEveryMs
-  const atMs = Math.max(soonMs, Math.min(allDueMs, ...watched.map(dueMs)))
-  const nodes = atMs >= allDueMs ? all : watched.filter((name) => dueMs(name) <= atMs)
+  const allDueMs = probedAllMs + fullRoundIntervalMs
+  const atMs = Math.max(soonMs, Math.min(allDueMs, ...watched.map(getDueMs)))
+  const nodes = atMs >= allDueMs ? all : watched.filter((name) => getDueMs(name) <= atMs)
   return { nodes, isThorough: false, inMs: atMs - nowMs }
 }
 
@@ -148,14 +148,14 @@ export function applyProbeResults(
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
-  const heldUp = nowMs - requestedAtMs > nodeProbeTimeoutMs + heldUpMs
+  const isLate = nowMs - requestedAtMs > nodeProbeTimeoutMs + maxLatenessMs
   const silent = nodes.filter((node) => !answered.has(node) && answeredMs.has(node))
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
-  if (!isThorough || heldUp) {
+  if (!isThorough || isLate) {
     // Only a thorough round that ended in time is reported, so a newly silent node starts one at once.
-    const isNews = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: isNews ? immediateRound(watch) : planProbeRound(watch, nowMs) }
+    const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
+    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planProbeRound(watch, nowMs) }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...watch, silentSinceMs }

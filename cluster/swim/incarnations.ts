@@ -8,14 +8,14 @@ import type { IncarnationBudget, SwimNode, SwimState } from "./state.ts"
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxIncarnation = 0xffff_0000
 /** The highest incarnation accepted for a new node, or for this node after a restart. */
-const halfWay = 0x8000_0000
+const maxInitialIncarnation = 0x8000_0000
 /** The accepted growth of a node's incarnation per second. At this rate, half of the counter lasts eight months. */
 const perSecond = 100
 const burst = 1000
 /** The number of incarnations that this node keeps as headroom, so that other members accept its refutation. */
 const reserve = 500
 
-const stepsNow = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
+const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Returns the node's remaining budget after its incarnation has risen to `incarnation`. */
@@ -26,7 +26,7 @@ export function spendIncarnationBudget(
 ): IncarnationBudget {
   const full: IncarnationBudget = { steps: burst, atMs: nowMs }
   if (!known || incarnation <= known.incarnation) return known?.incarnationBudget ?? full
-  const steps = stepsNow(known, nowMs) - (incarnation - known.incarnation)
+  const steps = computeAvailableSteps(known, nowMs) - (incarnation - known.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }
 }
 
@@ -43,7 +43,7 @@ export function computeMaxIncarnation(
 ): number {
   const isSelf = name === self
   if (isVerified && !isSelf) return maxIncarnation
-  if (!known) return halfWay
-  const near = known.incarnation + Math.max(0, stepsNow(known, nowMs) - (isSelf ? reserve : 0))
-  return Math.min(maxIncarnation, isVerified ? Math.max(near, halfWay) : near)
+  if (!known) return maxInitialIncarnation
+  const reachable = known.incarnation + Math.max(0, computeAvailableSteps(known, nowMs) - (isSelf ? reserve : 0))
+  return Math.min(maxIncarnation, isVerified ? Math.max(reachable, maxInitialIncarnation) : reachable)
 }

@@ -32,11 +32,11 @@ import {
  * dead overrides suspect, and suspect overrides alive.
  */
 
-/** Applies an alive message. `bootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
+/** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
 export function onAlive(
   context: StepContext,
   message: AliveMessage,
-  { bootstrap = false, isVerified = false } = {},
+  { isBootstrap = false, isVerified = false } = {},
 ): void {
   const { draft } = context
   const port = message.port === 0 ? draft.advertise.port : message.port
@@ -51,32 +51,32 @@ export function onAlive(
   const [pmin = 0, pmax = 0] = vsn
   if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectMessage(context, "bad-versions", message.node)
 
-  if (!bootstrap && !isPlausible(context, message, isVerified)) return
+  if (!isBootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
   if (!known) return rejectMessage(context, "table-full", message.node)
-  const moved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
+  const hasMoved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
   // Only a node that has left may change its address. Otherwise another node is using the same name.
-  if (moved && known.state !== "left") {
+  if (hasMoved && known.state !== "left") {
     context.effects.push({ kind: "member-event", event: "conflict", node: { ...known, addr, port } })
     return
   }
-  if (isSelf ? message.incarnation < known.incarnation : message.incarnation <= known.incarnation && !moved) return
+  if (isSelf ? message.incarnation < known.incarnation : message.incarnation <= known.incarnation && !hasMoved) return
   dropSuspicion(context, message.node)
 
-  if (isSelf && !bootstrap) {
-    const same =
+  if (isSelf && !isBootstrap) {
+    const isSame =
       message.incarnation === known.incarnation &&
       areOptionalBytesEqual(known.meta, message.meta) &&
       areOptionalBytesEqual(known.vsn, vsn)
-    if (!same) refute(context, known, message.incarnation)
+    if (!isSame) refute(context, known, message.incarnation)
     return
   }
   broadcast(context, message.node, { ...message, port })
   const { incarnation, meta } = message
   const changedMs = known.state === "alive" ? known.changedMs : context.nowMs
-  const node = put(context, { name: message.node, addr, port, meta, vsn, incarnation, state: "alive", changedMs })
-  if (known.state === "dead" || known.state === "left") announce(context, "join", node)
-  else if (!areOptionalBytesEqual(known.meta, meta)) announce(context, "update", node)
+  const node = storeNode(context, { name: message.node, addr, port, meta, vsn, incarnation, state: "alive", changedMs })
+  if (known.state === "dead" || known.state === "left") emitMemberEvent(context, "join", node)
+  else if (!areOptionalBytesEqual(known.meta, meta)) emitMemberEvent(context, "update", node)
 }
 
 export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
@@ -90,7 +90,7 @@ export function onSuspect(context: StepContext, message: SuspectMessage, isVerif
   if (known.state !== "alive") return
   if (message.node === draft.name) return refute(context, known, message.incarnation)
   broadcast(context, message.node, message)
-  put(context, { ...known, incarnation: message.incarnation, state: "suspect", changedMs: context.nowMs })
+  storeNode(context, { ...known, incarnation: message.incarnation, state: "suspect", changedMs: context.nowMs })
   beginSuspicion(context, message)
 }
 
@@ -106,8 +106,8 @@ export function onDead(context: StepContext, message: DeadMessage, isVerified = 
   broadcast(context, message.node, message, isSelf)
   const state = message.from === message.node ? "left" : "dead"
   const node: SwimNode = { ...known, incarnation: message.incarnation, state, changedMs: context.nowMs }
-  put(context, node)
-  announce(context, "leave", node)
+  storeNode(context, node)
+  emitMemberEvent(context, "leave", node)
 }
 
 function isPlausible(
@@ -160,11 +160,11 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
 function refute(context: StepContext, self: SwimNode, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
-  if (next > maxIncarnation) return startOver(context)
+  if (next > maxIncarnation) return leaveTemporarily(context)
   draft.incarnation = next
   const node = { ...self, incarnation: next }
   adjustHealthScore(context, 1)
-  put(context, node)
+  storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // As in memberlist, the key is the address, so other queued messages about this node are kept.
   broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
@@ -174,19 +174,19 @@ function refute(context: StepContext, self: SwimNode, accusation: number): void 
 export function broadcastAlive(context: StepContext): void {
   const { draft } = context
   const { port } = draft.advertise
-  if (draft.incarnation >= maxIncarnation) return startOver(context)
+  if (draft.incarnation >= maxIncarnation) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
   const addr = getOwnAddress(context)
   const { meta } = draft
   onAlive(
     context,
     { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
-    { bootstrap: true },
+    { isBootstrap: true },
   )
 }
 
 /** Leaves after the incarnations are exhausted, and rejoins at 1 once the other members have reaped this node. */
-function startOver(context: StepContext): void {
+function leaveTemporarily(context: StepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
@@ -231,26 +231,27 @@ function admit(
     draft.ring[swap] = name
     draft.ring[place] = other
   }
-  return put(context, node)
+  return storeNode(context, node)
 }
 
-function put(context: StepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
+function storeNode(context: StepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
   const before = context.draft.nodes.get(update.name)
   const node: SwimNode = {
     ...update,
     incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
-  const observed =
+  const isUnchanged =
     before?.state === node.state &&
     before.port === node.port &&
     areOptionalBytesEqual(before.addr, node.addr) &&
     areOptionalBytesEqual(before.meta, node.meta)
-  if (!observed && context.effects.at(-1)?.kind !== "members-changed") context.effects.push({ kind: "members-changed" })
+  if (!isUnchanged && context.effects.at(-1)?.kind !== "members-changed")
+    context.effects.push({ kind: "members-changed" })
   return node
 }
 
-function announce(context: StepContext, event: "join" | "leave" | "update", node: SwimNode): void {
+function emitMemberEvent(context: StepContext, event: "join" | "leave" | "update", node: SwimNode): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 

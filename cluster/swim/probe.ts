@@ -34,8 +34,8 @@ import {
 export function onProbeTick(context: StepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
-  const late = Math.max(0, nowMs - draft.nextProbeMs)
-  draft.nextProbeMs += (Math.floor(late / probeIntervalMs) + 1) * probeIntervalMs
+  const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
+  draft.nextProbeMs += (Math.floor(lateMs / probeIntervalMs) + 1) * probeIntervalMs
   setTimer(context, "probe", draft.nextProbeMs - nowMs)
   if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
@@ -65,19 +65,19 @@ function probe(context: StepContext, target: SwimNode): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
   const seqNo = takeNextSeqNo(context)
-  const lastsMs = probeIntervalMs * (draft.score + 1)
+  const durationMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
-  draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + lastsMs, ...counts }
+  draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
   const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
     // Send the suspicion along, so that the node can refute it.
     const accusation: SuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
-    context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, checksum: supportsChecksum(target) })
+    context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, hasChecksum: supportsChecksum(target) })
   } else sendWithGossip(context, getNodeEndpoint(target), ping)
   setTimer(context, "probe-timeout", probeTimeoutMs)
-  setTimer(context, "probe-deadline", lastsMs)
+  setTimer(context, "probe-deadline", durationMs)
 }
 
 /** Sends indirect pings and a TCP ping after the direct ping has timed out. */
@@ -92,7 +92,7 @@ export function onProbeTimeout(context: StepContext): void {
   )
   let nacksExpected = 0
   for (const relay of pickRandom(others, draft.settings.indirectChecks, context.random)) {
-    const nack = highestProtocol(relay) >= 4
+    const nack = getMaxProtocolVersion(relay) >= 4
     if (nack) nacksExpected++
     const { addr, port, name } = target
     sendWithGossip(context, getNodeEndpoint(relay), {
@@ -106,7 +106,7 @@ export function onProbeTimeout(context: StepContext): void {
     })
   }
   draft.probe = { ...probe, nacksExpected }
-  if (!draft.settings.disableTcpPings && highestProtocol(target) >= 3) {
+  if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
     const ping: Ping = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
     openStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
   }
@@ -156,15 +156,15 @@ export function onNack(context: StepContext, { seqNo }: Nack): void {
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function onTcpPingResult(context: StepContext, seqNo: number, worked: boolean): void {
+export function onTcpPingResult(context: StepContext, seqNo: number, hasAck: boolean): void {
   const { probe } = context.draft
-  if (worked && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
+  if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
 export function onPing(context: StepContext, ping: Ping, from: GossipEndpoint): void {
   if (!isAddressedToSelf(context, ping))
     return rejectMessage(context, "not-for-me", `received a ping for another node (${ping.node}) from ${from.address}`)
-  sendWithGossip(context, replyTo(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
+  sendWithGossip(context, getReplyEndpoint(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
 }
 
 export const isAddressedToSelf = (context: StepContext, ping: Ping): boolean =>
@@ -180,8 +180,13 @@ export function onIndirectPing(context: StepContext, request: IndirectPing, from
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextSeqNo(context)
   const { nack, node } = request
-  const requester = replyTo(request, from)
-  draft.relays.set(seqNo, { requester, requesterSeqNo: request.seqNo, nack, deadlineMs: nowMs + probeTimeoutMs })
+  const requester = getReplyEndpoint(request, from)
+  draft.relays.set(seqNo, {
+    requester,
+    requesterSeqNo: request.seqNo,
+    needsNack: nack,
+    deadlineMs: nowMs + probeTimeoutMs,
+  })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
   sendWithGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
   // Send the nack early, because the requester's own deadline expires at about the full timeout.
@@ -192,22 +197,22 @@ export function onRelayTimer(context: StepContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
-  if (!relay.nack) return void draft.relays.delete(seqNo)
+  if (!relay.needsNack) return void draft.relays.delete(seqNo)
   // The target has not replied yet. A later ack is still forwarded.
   sendWithGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
-  draft.relays.set(seqNo, { ...relay, nack: false })
+  draft.relays.set(seqNo, { ...relay, needsNack: false })
   setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** Returns the source address in the ping or, if it has none, that of the datagram. */
-function replyTo({ sourceAddr, sourcePort }: Ping | IndirectPing, from: GossipEndpoint): GossipEndpoint {
+function getReplyEndpoint({ sourceAddr, sourcePort }: Ping | IndirectPing, from: GossipEndpoint): GossipEndpoint {
   const address = formatNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }
 
-const highestProtocol = (node: SwimNode): number => node.vsn[1] ?? 0
+const getMaxProtocolVersion = (node: SwimNode): number => node.vsn[1] ?? 0
 /**
  * Returns true if the node understands protocol version 5. Packets to it then carry a checksum where memberlist would
  * send one.
  */
-export const supportsChecksum = (node: SwimNode): boolean => highestProtocol(node) >= 5
+export const supportsChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5

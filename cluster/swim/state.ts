@@ -66,7 +66,7 @@ export interface PendingProbe {
 export interface PingRelay {
   readonly requester: GossipEndpoint
   readonly requesterSeqNo: number
-  readonly nack: boolean
+  readonly needsNack: boolean
   readonly deadlineMs: number
 }
 
@@ -172,7 +172,7 @@ export type GossipRejection =
   | "incarnations-used-up"
 
 export type SwimEffect =
-  | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly checksum: boolean }
+  | { readonly kind: "send"; readonly to: GossipEndpoint; readonly payload: Uint8Array; readonly hasChecksum: boolean }
   | {
       readonly kind: "open"
       readonly exchange: string
@@ -199,8 +199,8 @@ export type SwimEffect =
   /** The node answered a probe over TCP, but not over UDP. */
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
-  /** The leave message was sent. `complete` is false if the timeout expired before its last retransmission. */
-  | { readonly kind: "left"; readonly complete: boolean }
+  /** The leave message was sent. `isComplete` is false if the timeout expired before its last retransmission. */
+  | { readonly kind: "left"; readonly isComplete: boolean }
 
 export const swimLimits = {
   nodes: maxRingSize,

@@ -97,7 +97,7 @@ export function openStream(
 export function sendWithGossip(context: StepContext, to: GossipEndpoint, message: PacketMessage): void {
   const first = encodeMessage(message)
   const parts = [first, ...takePendingBroadcasts(context, first.length)]
-  context.effects.push({ kind: "send", to, payload: encodeCompound(parts), checksum: false })
+  context.effects.push({ kind: "send", to, payload: encodeCompound(parts), hasChecksum: false })
 }
 
 /** Takes the broadcasts that fit beside `usedBytes` and a compound header. */
@@ -114,10 +114,10 @@ export function takePendingBroadcasts(context: StepContext, usedBytes: number): 
   return taken.messages
 }
 
-export function completeLeave(context: StepContext, complete: boolean): void {
+export function completeLeave(context: StepContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
-  context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", complete })
+  context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })
 }
 
 /** Picks up to `count` distinct candidates at random. */
@@ -137,11 +137,11 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
 
 export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
 export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
-  [...context.draft.nodes.values()].map(entryOf)
+  [...context.draft.nodes.values()].map(toPushPullNode)
 
 /** A cache of each node's push/pull entry, so that tables can be compared by identity. */
 const entries = new WeakMap<SwimNode, PushPullNode>()
-function entryOf(node: SwimNode): PushPullNode {
+function toPushPullNode(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known

@@ -99,7 +99,7 @@ export function step(
       leave(context)
       break
     default:
-      return unreachable(event)
+      return throwUnhandled(event)
   }
   scheduleGossip(context)
   return [context.draft, context.effects]
@@ -154,7 +154,7 @@ function onMessage(context: StepContext, message: PacketMessage, from: GossipEnd
     case "user":
       return // These messages are for applications on top of memberlist. MetalLB sends none.
     default:
-      return unreachable(message)
+      return throwUnhandled(message)
   }
 }
 
@@ -206,7 +206,7 @@ function gossip(context: StepContext): void {
     const messages = takePendingBroadcasts(context, 0)
     if (messages.length === 0) return
     const payload = encodeCompound(messages)
-    context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, checksum: supportsChecksum(node) })
+    context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, hasChecksum: supportsChecksum(node) })
   }
 }
 
@@ -214,18 +214,18 @@ function gossip(context: StepContext): void {
 function leave(context: StepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
-  if (draft.leaving === "done") return void context.effects.push({ kind: "left", complete: true })
+  if (draft.leaving === "done") return void context.effects.push({ kind: "left", isComplete: true })
   if (draft.leaving === "in-progress") return
   draft.leaving = "in-progress"
   draft.round = undefined
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
   if (self) onDead(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
-  const others = [...draft.nodes.values()].some((node) => node.name !== draft.name && isMember(node))
-  if (others) setTimer(context, "leave", LEAVE_MS)
+  const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isMember(node))
+  if (hasOtherMembers) setTimer(context, "leave", LEAVE_MS)
   else completeLeave(context, true)
 }
 
-function unreachable(value: never): never {
+function throwUnhandled(value: never): never {
   throw new Error(`unhandled case: ${JSON.stringify(value)}`)
 }

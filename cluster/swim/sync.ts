@@ -22,7 +22,7 @@ export function syncWith(context: StepContext, name: string): void {
 }
 
 /** The approximate number of members that start a push/pull with a returning node, regardless of the cluster's size. */
-const catchingUp = 8
+const catchUpMembers = 8
 const catchUpEveryMs = 1000
 
 /**
@@ -31,7 +31,7 @@ const catchUpEveryMs = 1000
  */
 export function requestCatchUpSync(context: StepContext, name: string): void {
   const { draft, nowMs, random } = context
-  if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchingUp) return
+  if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
   syncWith(context, name)
 }
@@ -41,11 +41,11 @@ const exchangeTables = (context: StepContext, partner: SwimNode): void =>
     context,
     { kind: "sync", peer: getNodeEndpoint(partner) },
     getNodeEndpoint(partner),
-    ownTable(context, false),
+    buildPushPull(context, false),
     context.draft.settings.tcpTimeoutMs,
   )
 
-const ownTable = (context: StepContext, join: boolean): PushPull => ({
+const buildPushPull = (context: StepContext, join: boolean): PushPull => ({
   kind: "push-pull",
   join,
   nodes: listPushPullNodes(context),
@@ -56,8 +56,8 @@ const ownTable = (context: StepContext, join: boolean): PushPull => ({
 export function onStreamRequest(context: StepContext, exchange: string, message: StreamMessage): void {
   if (message.kind === "push-pull") {
     // Reply with this node's state from before the merge.
-    context.effects.push({ kind: "answer", exchange, message: ownTable(context, message.join) })
-    const error = takeTable(context, message.nodes)
+    context.effects.push({ kind: "answer", exchange, message: buildPushPull(context, message.join) })
+    const error = mergeTable(context, message.nodes)
     if (error) rejectMessage(context, "incompatible-versions", error)
   } else if (message.kind === "ping" && isAddressedToSelf(context, message)) {
     context.effects.push({
@@ -85,7 +85,7 @@ export function onStreamReply(
     return onTcpPingResult(context, purpose.seqNo, result.kind === "ack" && result.seqNo === purpose.seqNo)
   }
   let error: string | undefined
-  if (result.kind === "push-pull") error = takeTable(context, result.nodes, purpose.peer)
+  if (result.kind === "push-pull") error = mergeTable(context, result.nodes, purpose.peer)
   else if (result.kind === "nothing") error = result.reason
   else if (result.kind === "error") error = `remote error: ${result.error}`
   else error = `unexpected reply ${result.kind}`
@@ -97,7 +97,7 @@ export function onStreamReply(
  * Merges remote state, or returns an error message and merges nothing. `remote` is set if this node initiated the
  * exchange.
  */
-function takeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): string | undefined {
+function mergeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): string | undefined {
   const error = checkVersions(context, nodes)
   if (!error) mergeRemoteState(context, nodes, remote)
   return error
@@ -132,12 +132,12 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
 /** Sets the expected members. Joins are retried for those that are missing. */
 export function setPeers(context: StepContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
-  const known = new Set(draft.peers.map(key))
+  const known = new Set(draft.peers.map(toEndpointKey))
   draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return runJoinRound(context)
   // Add new peers to the current round, because the next may be a minute away.
-  const added = missing(context).filter((peer) => !known.has(key(peer)))
+  const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
   advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
 }
@@ -151,7 +151,7 @@ export function runJoinRound(context: StepContext): void {
   // Retry after the temporary leave.
   if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
-  const waiting = missing(context)
+  const waiting = listMissingPeers(context)
   if (waiting.length === 0) return setTimer(context, "join", ROUND_MS)
   draft.round = { waiting, active: 0, expected: waiting.length, joined: 0, errors: [] }
   advanceRound(context, draft.round)
@@ -166,19 +166,19 @@ function onJoinResult(context: StepContext, peer: GossipEndpoint, error: string 
 
 function advanceRound(context: StepContext, round: JoinRound): void {
   const { draft, random } = context
-  const stillMissing = new Set(missing(context).map(key))
+  const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
   while (active < swimLimits.concurrentJoins) {
     const [peer, ...rest] = waiting
     if (!peer) break
     waiting = rest
-    if (!stillMissing.has(key(peer))) {
+    if (!stillMissing.has(toEndpointKey(peer))) {
       // The peer has become a member meanwhile, or was removed.
       joined++
       continue
     }
     active++
-    openStream(context, { kind: "join", peer }, peer, ownTable(context, true), draft.settings.tcpTimeoutMs)
+    openStream(context, { kind: "join", peer }, peer, buildPushPull(context, true), draft.settings.tcpTimeoutMs)
   }
   draft.round = { ...round, waiting, active, joined }
   if (active > 0) return
@@ -192,11 +192,11 @@ function advanceRound(context: StepContext, round: JoinRound): void {
 }
 
 /** Returns the expected peers that are not members. */
-function missing(context: StepContext): GossipEndpoint[] {
+function listMissingPeers(context: StepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
-  const taken = new Set([...nodes.values()].filter(isMember).map((node) => key(getNodeEndpoint(node))))
-  taken.add(key(advertise))
-  return peers.filter((peer) => !taken.has(key(peer)))
+  const taken = new Set([...nodes.values()].filter(isMember).map((node) => toEndpointKey(getNodeEndpoint(node))))
+  taken.add(toEndpointKey(advertise))
+  return peers.filter((peer) => !taken.has(toEndpointKey(peer)))
 }
 
-const key = ({ address, port }: GossipEndpoint): string => `${address} ${port}`
+const toEndpointKey = ({ address, port }: GossipEndpoint): string => `${address} ${port}`

@@ -8,11 +8,11 @@ const splitAfterMs = 3000
 
 /** Returns the highest-ranking conflicting claim, or undefined if none has overlapped long enough. */
 export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
-  const rivals = own === undefined ? others : others.filter((other) => overlapMs(own, other) >= splitAfterMs)
+  const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
 }
 
-const overlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
+const computeOverlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**

@@ -128,9 +128,9 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   const number = state.exchanges + 1
   const requests = buildRequests(state)
   context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
-  const by = { node: config.nodeName, macs: announced.macs, ttlMs }
+  const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
   const sendToSelf = (message: WitnessMessage) => context.send(context.self, message)
-  config.store.exchange(by, requests).then(
+  config.store.exchange(claimant, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
       sendToSelf({ kind: "failed", exchange: number, reason: error instanceof Error ? error.message : "" }),
@@ -208,7 +208,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
 
 function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
-  const now: WitnessReport = {
+  const current: WitnessReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,
@@ -217,7 +217,7 @@ function report(state: WitnessState, context: Self): WitnessState {
     conflicts,
     counts,
   }
-  if (subscriber === undefined || isDeepStrictEqual(now, lastSent)) return state
-  context.send(subscriber, now)
-  return { ...state, lastSent: now }
+  if (subscriber === undefined || isDeepStrictEqual(current, lastSent)) return state
+  context.send(subscriber, current)
+  return { ...state, lastSent: current }
 }

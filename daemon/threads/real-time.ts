@@ -15,9 +15,9 @@ export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.loa
 /** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
 export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (isEnabled: boolean) => void {
   const log = createThreadLog(config)
-  const priority = new ThreadPriority(timers, ({ realTime, share }) => {
+  const priority = new ThreadPriority(timers, ({ isRealTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
-    if (realTime) return log.info("this thread has real-time priority again", fields)
+    if (isRealTime) return log.info("this thread has real-time priority again", fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)
     log.warn("this thread uses too much CPU time, and temporarily runs at normal priority", fields)
   })

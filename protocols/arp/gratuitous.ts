@@ -7,7 +7,7 @@ import { buildArpFrame, arpOperations } from "./packet.ts"
  * replies. As in MetalLB, the target hardware address is the broadcast address.
  */
 export function buildGratuitousArpFrames(mac: Uint8Array, ip: Ip): readonly [Uint8Array, Uint8Array] {
-  const frame = (operation: number) =>
+  const buildFrame = (operation: number) =>
     buildArpFrame(broadcastMac, mac, { operation, senderMac: mac, senderIp: ip, targetMac: broadcastMac, targetIp: ip })
-  return [frame(arpOperations.request), frame(arpOperations.reply)]
+  return [buildFrame(arpOperations.request), buildFrame(arpOperations.reply)]
 }

@@ -35,9 +35,9 @@ export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpError> {
   return ok({
     operation: view.getUint16(6),
     senderMac: payload.subarray(8, 14),
-    senderIp: ipv4At(payload, 14),
+    senderIp: readIpv4(payload, 14),
     targetMac: payload.subarray(18, 24),
-    targetIp: ipv4At(payload, 24),
+    targetIp: readIpv4(payload, 24),
   })
 }
 
@@ -61,7 +61,7 @@ export const buildArpFrame = (destination: Uint8Array, source: Uint8Array, packe
   encodeFrame({ destination, source, etherType: etherTypes.arp, payload: encodeArp(packet) })
 
 /** Reads the IPv4 address at offset `at`. Unlike `ipFromBytes`, it allocates no view. */
-const ipv4At = (bytes: Uint8Array, at: number): Ip =>
+const readIpv4 = (bytes: Uint8Array, at: number): Ip =>
   `${bytes[at]}.${bytes[at + 1]}.${bytes[at + 2]}.${bytes[at + 3]}` as Ip
 
 /** Writes an IPv4 address at offset `at`. It avoids BigInt, whose cost would dominate every ARP reply. */

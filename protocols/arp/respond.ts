@@ -55,8 +55,8 @@ export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: Resp
   if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const refused = findDropReason(answers, target)
-  if (refused !== undefined) return { decision: "drop", reason: refused, target }
+  const dropReason = findDropReason(answers, target)
+  if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,
     senderMac: mac,

@@ -78,14 +78,14 @@ export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {
   const headerLength = (view.getUint8(ip) & 0x0f) * 4
   const at = ip + headerLength
   if (headerLength < ipLength || bytes.length < at + udpLength) return undefined
-  const from = addressAt(bytes, ip + 12)
+  const from = readIpv4(bytes, ip + 12)
   const to = view.getUint16(at + 2)
   // TTL 255 proves that the packet comes from a neighbor (RFC 5881 §5).
   if (to === bfdPorts.singleHop && view.getUint8(ip + 8) === 255) {
     return { kind: "control", from, mac: bytes.slice(6, 12) }
   }
   if (to !== bfdPorts.echo || bytes.length < at + udpLength + payloadLength) return undefined
-  if (from !== addressAt(bytes, ip + 16)) return undefined
+  if (from !== readIpv4(bytes, ip + 16)) return undefined
   if (magic.some((byte, i) => bytes[at + udpLength + i] !== byte)) return undefined
   return {
     kind: "echo",
@@ -95,4 +95,4 @@ export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {
   }
 }
 
-const addressAt = (bytes: Uint8Array, at: number): Ip => bytes.subarray(at, at + 4).join(".") as Ip
+const readIpv4 = (bytes: Uint8Array, at: number): Ip => bytes.subarray(at, at + 4).join(".") as Ip

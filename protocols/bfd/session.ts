@@ -72,7 +72,7 @@ export const createSession = (settings: BfdSettings, localDiscriminator: number)
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
-  echo: { active: false, sequence: 0, hasReturned: false },
+  echo: { isActive: false, sequence: 0, hasReturned: false },
 })
 
 /** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
@@ -93,7 +93,7 @@ export function step(session: Session, event: Event, random: number): Step {
     case "received":
       return onPacket(session, event.packet, random)
     case "echo-received":
-      return echoReturned(session, event.sequence)
+      return onEchoReturned(session, event.sequence)
     case "timer":
       return onTimer(session, event.timer, random)
     default:
@@ -114,7 +114,7 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
     case "echo":
       return sendEcho(session)
     case "echo-detect":
-      return session.echo.active ? changeState(session, "down", bfdDiagnostics.echoFailed, random) : [session, []]
+      return session.echo.isActive ? changeState(session, "down", bfdDiagnostics.echoFailed, random) : [session, []]
     default:
       return timer satisfies never
   }
@@ -122,7 +122,7 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
 function onPacket(before: Session, packet: BfdPacket, random: number): Step {
-  const session = endPollSequence({ ...before, remote: remoteIn(packet) }, packet.final)
+  const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
   // "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
   const to = table[session.state][packet.state]
@@ -140,7 +140,7 @@ function onPacket(before: Session, packet: BfdPacket, random: number): Step {
   )
 }
 
-const remoteIn = (packet: BfdPacket): RemoteState => ({
+const toRemoteState = (packet: BfdPacket): RemoteState => ({
   discriminator: packet.myDiscriminator,
   state: packet.state,
   diagnostic: packet.diagnostic,
@@ -218,8 +218,8 @@ function canTransmit({ settings, state, remote, poll }: Session): boolean {
 /** Updates the transmit timer. A shorter interval applies at once, a longer one after the next packet. */
 function pace(session: Session, random: number): Step {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
-  const due = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
-  return due ? startPacing(session, random) : [session, []]
+  const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
+  return isDue ? startPacing(session, random) : [session, []]
 }
 
 function startPacing(session: Session, random: number): Step {
@@ -259,10 +259,10 @@ function send(session: Session, bit: "poll" | "final" | undefined): Effect {
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
 function adjustEcho(session: Session): Step {
-  const active = computeEchoIntervalUs(session) !== undefined
-  if (active === session.echo.active) return [session, []]
-  const next = { ...session, echo: { ...session.echo, active } }
-  if (!active) return [next, [cancel("echo"), cancel("echo-detect")]]
+  const isActive = computeEchoIntervalUs(session) !== undefined
+  if (isActive === session.echo.isActive) return [session, []]
+  const next = { ...session, echo: { ...session.echo, isActive } }
+  if (!isActive) return [next, [cancel("echo"), cancel("echo-detect")]]
   return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
 }
 
@@ -279,9 +279,9 @@ function sendEcho(session: Session): Step {
   ]
 }
 
-function echoReturned(session: Session, sequence: number): Step {
+function onEchoReturned(session: Session, sequence: number): Step {
   const age = (session.echo.sequence - sequence) >>> 0
-  if (!session.echo.active || age >= echoWindow) return [session, []]
+  if (!session.echo.isActive || age >= echoWindow) return [session, []]
   const next = { ...session, echo: { ...session.echo, hasReturned: true } }
   return [next, watchEchoes(next)]
 }

@@ -36,7 +36,7 @@ export interface Session {
 }
 
 interface EchoState {
-  readonly active: boolean
+  readonly isActive: boolean
   /** The sequence number of the last Echo packet that was sent. */
   readonly sequence: number
   /** True once an Echo packet has returned. Only then do lost Echo packets count as a failure. */

@@ -74,9 +74,9 @@ export function mergeAs4Path(path: AsPath, as4Path: AsPath): AsPath {
   if (lead < 0) return path
   const kept: AsPathSegment[] = []
   for (const segment of path) {
-    const confederation = segment.type === "confed-sequence" || segment.type === "confed-set"
-    if (lead <= 0 && !confederation) break
-    if (confederation) kept.push(segment)
+    const isConfederation = segment.type === "confed-sequence" || segment.type === "confed-set"
+    if (lead <= 0 && !isConfederation) break
+    if (isConfederation) kept.push(segment)
     else if (segment.type === "set") {
       kept.push(segment)
       lead -= 1

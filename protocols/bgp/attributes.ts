@@ -85,7 +85,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     malformed: "withdraw",
     encode: (origin) => Uint8Array.of(origins.indexOf(origin)),
     decode(bytes) {
-      if (bytes.length !== 1) return wrongLength(1, bytes)
+      if (bytes.length !== 1) return rejectLength(1, bytes)
       const origin = origins[bytes[0] ?? 0]
       return origin === undefined ? err(`unknown origin ${bytes[0]}`) : ok(origin)
     },
@@ -102,28 +102,28 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     flags: TRANSITIVE,
     malformed: "withdraw",
     encode: ipToBytes,
-    decode: ipv4From,
+    decode: decodeIpv4,
   },
   multiExitDisc: {
     code: 4,
     flags: OPTIONAL,
     malformed: "withdraw",
     encode: encodeUint32,
-    decode: u32From,
+    decode: decodeUint32,
   },
   localPref: {
     code: 5,
     flags: TRANSITIVE,
     malformed: "withdraw",
     encode: encodeUint32,
-    decode: u32From,
+    decode: decodeUint32,
   },
   atomicAggregate: {
     code: 6,
     flags: TRANSITIVE,
     malformed: "discard",
     encode: () => new Uint8Array(0),
-    decode: (bytes) => (bytes.length === 0 ? ok(true) : wrongLength(0, bytes)),
+    decode: (bytes) => (bytes.length === 0 ? ok(true) : rejectLength(0, bytes)),
   },
   aggregator: {
     code: 7,
@@ -133,8 +133,8 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
       concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? asTrans : asn), ipToBytes(identifier)]),
     decode(bytes, { fourOctet }) {
       const width = fourOctet ? 4 : 2
-      if (bytes.length !== width + 4) return wrongLength(width + 4, bytes)
-      const identifier = ipv4From(bytes.subarray(width))
+      if (bytes.length !== width + 4) return rejectLength(width + 4, bytes)
+      const identifier = decodeIpv4(bytes.subarray(width))
       if (!identifier.ok) return identifier
       const view = toDataView(bytes)
       return ok({ asn: fourOctet ? view.getUint32(0) : view.getUint16(0), identifier: identifier.value })
@@ -192,16 +192,16 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
 
 const origins: readonly Origin[] = ["igp", "egp", "incomplete"]
 
-const wrongLength = (need: number, bytes: Uint8Array): { ok: false; error: string } =>
+const rejectLength = (need: number, bytes: Uint8Array): { ok: false; error: string } =>
   err(`length ${bytes.length}, want ${need}`)
 
-function u32From(bytes: Uint8Array): Result<number, string> {
-  return bytes.length === 4 ? ok(toDataView(bytes).getUint32(0)) : wrongLength(4, bytes)
+function decodeUint32(bytes: Uint8Array): Result<number, string> {
+  return bytes.length === 4 ? ok(toDataView(bytes).getUint32(0)) : rejectLength(4, bytes)
 }
 
-function ipv4From(bytes: Uint8Array): Result<Ip, string> {
+function decodeIpv4(bytes: Uint8Array): Result<Ip, string> {
   const ip = bytes.length === 4 ? ipFromBytes(bytes) : undefined
-  return ip === undefined ? wrongLength(4, bytes) : ok(ip)
+  return ip === undefined ? rejectLength(4, bytes) : ok(ip)
 }
 
 /**
@@ -210,9 +210,12 @@ function ipv4From(bytes: Uint8Array): Result<Ip, string> {
  */
 export function encodeAttributes(attributes: PathAttributes, context: AttributeContext): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
-  const add = <T>(row: AttributeCodec<T>, value: T | undefined): void => {
+  const add = <T>(codec: AttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
-      parts.push({ code: row.code, bytes: withAttributeHeader(row.flags, row.code, row.encode(value, context)) })
+      parts.push({
+        code: codec.code,
+        bytes: withAttributeHeader(codec.flags, codec.code, codec.encode(value, context)),
+      })
     }
   }
   for (const name of Object.keys(attributeCodecs) as (keyof Known)[]) {

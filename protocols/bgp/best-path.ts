@@ -8,7 +8,7 @@ export interface PathCandidate {
   readonly route: ReceivedRoute
   /** Name of the peer. */
   readonly peer: string
-  readonly external: boolean
+  readonly isExternal: boolean
   readonly peerRouterId: Ip
 }
 
@@ -18,12 +18,14 @@ export interface PathCandidate {
  * the result.
  */
 export function selectBestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
-  let left = lowest(candidates, ({ route }) => -route.localPref)
-  left = lowest(left, ({ route }) => countPathLength(route.asPath))
-  left = lowest(left, ({ route }) => originRank[route.origin])
-  left = [...Map.groupBy(left, neighbourOf).values()].flatMap((group) => lowest(group, ({ route }) => route.med))
-  left = lowest(left, ({ external }) => (external ? 0 : 1))
-  return left.toSorted((a, b) => {
+  let remaining = filterLowest(candidates, ({ route }) => -route.localPref)
+  remaining = filterLowest(remaining, ({ route }) => countPathLength(route.asPath))
+  remaining = filterLowest(remaining, ({ route }) => originRank[route.origin])
+  remaining = [...Map.groupBy(remaining, getNeighbourAs).values()].flatMap((group) =>
+    filterLowest(group, ({ route }) => route.med),
+  )
+  remaining = filterLowest(remaining, ({ isExternal }) => (isExternal ? 0 : 1))
+  return remaining.toSorted((a, b) => {
     const [first, second] = [ipToNumber(a.peerRouterId), ipToNumber(b.peerRouterId)]
     if (first !== second) return first < second ? -1 : 1
     return a.peer < b.peer ? -1 : 1
@@ -33,12 +35,15 @@ export function selectBestPaths(candidates: readonly PathCandidate[]): readonly 
 const originRank: Readonly<Record<Origin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
 /** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
-function neighbourOf({ route: { asPath } }: PathCandidate): number | undefined {
+function getNeighbourAs({ route: { asPath } }: PathCandidate): number | undefined {
   const [first] = asPath.filter(({ type }) => type === "sequence" || type === "set")
   return first?.type === "sequence" ? first.asns[0] : undefined
 }
 
-function lowest(candidates: readonly PathCandidate[], cost: (one: PathCandidate) => number): readonly PathCandidate[] {
+function filterLowest(
+  candidates: readonly PathCandidate[],
+  cost: (candidate: PathCandidate) => number,
+): readonly PathCandidate[] {
   const minCost = Math.min(...candidates.map(cost))
-  return candidates.filter((one) => cost(one) === minCost)
+  return candidates.filter((candidate) => cost(candidate) === minCost)
 }

@@ -9,21 +9,24 @@ import { afi, capabilityNames } from "./iana.ts"
 export function describeCapability(capability: Capability): string {
   const code = getCapabilityCode(capability)
   const name = capabilityNames[code] ?? `capability ${code}`
-  const more = detailOf(capability)
-  return more === "" ? name : `${name}: ${more}`
+  const details = describeValue(capability)
+  return details === "" ? name : `${name}: ${details}`
 }
 
-function detailOf(capability: Capability): string {
+function describeValue(capability: Capability): string {
   switch (capability.kind) {
     case "multiprotocol":
-      return familyText(capability)
+      return describeFamily(capability)
     case "extended-next-hop":
       return capability.encodings
-        .map((one) => `${familyText(one)} by ${one.nextHopAfi === afi.ipv6 ? "IPv6" : `AFI ${one.nextHopAfi}`}`)
+        .map(
+          (entry) =>
+            `${describeFamily(entry)} by ${entry.nextHopAfi === afi.ipv6 ? "IPv6" : `AFI ${entry.nextHopAfi}`}`,
+        )
         .join(", ")
     case "graceful-restart": {
       const { seconds, restarting, notifications, families } = capability
-      const kept = families.map((one) => `${familyText(one)}${one.forwarding ? " kept" : ""}`)
+      const kept = families.map((entry) => `${describeFamily(entry)}${entry.forwarding ? " kept" : ""}`)
       return [
         `${seconds} s`,
         ...(restarting ? ["restarting"] : []),
@@ -34,7 +37,7 @@ function detailOf(capability: Capability): string {
     case "four-octet-as":
       return `AS ${capability.asn}`
     case "unknown":
-      return capability.code === hostName ? nameIn(capability.value) : ""
+      return capability.code === hostName ? decodeHostName(capability.value) : ""
     case "route-refresh":
     case "enhanced-route-refresh":
     case "extended-message":
@@ -42,7 +45,7 @@ function detailOf(capability: Capability): string {
   }
 }
 
-function familyText(number: AfiSafi): string {
+function describeFamily(number: AfiSafi): string {
   const family = toFamily(number)
   if (family === undefined) return `AFI ${number.afi} SAFI ${number.safi}`
   return family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast"
@@ -54,7 +57,7 @@ function familyText(number: AfiSafi): string {
  */
 const hostName = 73
 
-function nameIn(value: Uint8Array): string {
+function decodeHostName(value: Uint8Array): string {
   const length = value[0] ?? 0
   const bytes = value.subarray(1, 1 + length)
   if (bytes.length < length) return ""

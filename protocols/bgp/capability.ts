@@ -63,7 +63,7 @@ function encodeValue(capability: Capability): Uint8Array {
         capability.encodings.flatMap(({ afi, safi, nextHopAfi }) => [afi, safi, nextHopAfi].map(encodeUint16)),
       )
     case "graceful-restart":
-      return restartBytes(capability)
+      return encodeGracefulRestart(capability)
     case "four-octet-as":
       return encodeUint32(capability.asn)
     case "unknown":
@@ -75,7 +75,7 @@ function encodeValue(capability: Capability): Uint8Array {
   }
 }
 
-function restartBytes({ restarting, notifications, seconds, families }: GracefulRestart): Uint8Array {
+function encodeGracefulRestart({ restarting, notifications, seconds, families }: GracefulRestart): Uint8Array {
   const flags = (restarting ? restartFlag : 0) | (notifications ? notificationFlag : 0)
   return concatBytes([
     encodeUint16(flags | Math.min(seconds, 0xfff)),
@@ -89,35 +89,39 @@ function restartBytes({ restarting, notifications, seconds, families }: Graceful
 /** Decodes the value of a capability. Returns an error message if its length is invalid. */
 export function decodeCapability(code: number, value: Uint8Array): Capability | string {
   const view = toDataView(value)
-  const wrong = `capability ${code} has the invalid length ${value.length}`
+  const lengthError = `capability ${code} has the invalid length ${value.length}`
   switch (code) {
     case capabilityCode.multiprotocol:
-      return value.length === 4 ? { kind: "multiprotocol", afi: view.getUint16(0), safi: view.getUint8(3) } : wrong
+      return value.length === 4
+        ? { kind: "multiprotocol", afi: view.getUint16(0), safi: view.getUint8(3) }
+        : lengthError
     case capabilityCode.routeRefresh:
-      return value.length === 0 ? { kind: "route-refresh" } : wrong
+      return value.length === 0 ? { kind: "route-refresh" } : lengthError
     case capabilityCode.extendedNextHop:
-      return value.length % 6 === 0 ? { kind: "extended-next-hop", encodings: encodingsFrom(view) } : wrong
+      return value.length % 6 === 0
+        ? { kind: "extended-next-hop", encodings: decodeNextHopEncodings(view) }
+        : lengthError
     case capabilityCode.extendedMessage:
-      return value.length === 0 ? { kind: "extended-message" } : wrong
+      return value.length === 0 ? { kind: "extended-message" } : lengthError
     case capabilityCode.gracefulRestart:
-      return value.length % 4 === 2 ? restartFrom(view) : wrong
+      return value.length % 4 === 2 ? decodeGracefulRestart(view) : lengthError
     case capabilityCode.fourOctetAs:
-      return value.length === 4 ? { kind: "four-octet-as", asn: view.getUint32(0) } : wrong
+      return value.length === 4 ? { kind: "four-octet-as", asn: view.getUint32(0) } : lengthError
     case capabilityCode.enhancedRouteRefresh:
-      return value.length === 0 ? { kind: "enhanced-route-refresh" } : wrong
+      return value.length === 0 ? { kind: "enhanced-route-refresh" } : lengthError
     default:
       return { kind: "unknown", code, value: value.slice() }
   }
 }
 
-const encodingsFrom = (view: DataView): (AfiSafi & { nextHopAfi: number })[] =>
+const decodeNextHopEncodings = (view: DataView): (AfiSafi & { nextHopAfi: number })[] =>
   Array.from({ length: view.byteLength / 6 }, (_, i) => ({
     afi: view.getUint16(i * 6),
     safi: view.getUint16(i * 6 + 2),
     nextHopAfi: view.getUint16(i * 6 + 4),
   }))
 
-function restartFrom(view: DataView): GracefulRestart {
+function decodeGracefulRestart(view: DataView): GracefulRestart {
   const flags = view.getUint16(0)
   return {
     kind: "graceful-restart",

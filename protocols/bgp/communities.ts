@@ -24,15 +24,16 @@ export function parseCommunities(texts: readonly string[]): Result<Communities, 
   const large = new Map<string, LargeCommunity>()
   for (const text of texts) {
     const parts = text.split(":")
-    if (!parts.slice(isType(parts[0]) ? 1 : 0).every((part) => /^\d{1,10}$/.test(part))) return unknown(text)
+    if (!parts.slice(isExtendedType(parts[0]) ? 1 : 0).every((part) => /^\d{1,10}$/.test(part)))
+      return rejectCommunity(text)
     const [a = 0, b = 0, c = 0] = parts.map(Number)
     if (parts.length === 2 && a <= 0xffff && b <= 0xffff) classic.add(a * 0x1_0000 + b)
-    else if (parts.length === 3 && isType(parts[0])) {
-      const octets = extendedFrom(parts[0], b, c)
-      if (octets === undefined) return unknown(text)
+    else if (parts.length === 3 && isExtendedType(parts[0])) {
+      const octets = encodeExtendedCommunity(parts[0], b, c)
+      if (octets === undefined) return rejectCommunity(text)
       extended.add(octets)
     } else if (parts.length === 3 && Math.max(a, b, c) <= 0xffff_ffff) large.set(text, [a, b, c])
-    else return unknown(text)
+    else return rejectCommunity(text)
   }
   return ok(
     omitUndefined<Communities>({
@@ -43,19 +44,19 @@ export function parseCommunities(texts: readonly string[]): Result<Communities, 
   )
 }
 
-const unknown = (text: string): { ok: false; error: string } =>
+const rejectCommunity = (text: string): { ok: false; error: string } =>
   err(`community ${text} is not of the form 65000:1, 65000:1:2 or rt:65000:1`)
 
 const subtypes = { rt: 0x02, ro: 0x03 } as const
-const isType = (text: string | undefined): text is keyof typeof subtypes => text === "rt" || text === "ro"
+const isExtendedType = (text: string | undefined): text is keyof typeof subtypes => text === "rt" || text === "ro"
 
 /** Encodes an extended community: a 2-octet ASN with a 4-octet value (RFC 4360 §3.1), or the reverse (RFC 5668 §2). */
-function extendedFrom(type: keyof typeof subtypes, asn: number, value: number): string | undefined {
+function encodeExtendedCommunity(type: keyof typeof subtypes, asn: number, value: number): string | undefined {
   if (asn <= 0xffff && value <= 0xffff_ffff) {
-    return hex(concatBytes([Uint8Array.of(0x00, subtypes[type]), encodeUint16(asn), encodeUint32(value)]))
+    return toHex(concatBytes([Uint8Array.of(0x00, subtypes[type]), encodeUint16(asn), encodeUint32(value)]))
   }
   if (asn > 0xffff_ffff || value > 0xffff) return undefined
-  return hex(concatBytes([Uint8Array.of(0x02, subtypes[type]), encodeUint32(asn), encodeUint16(value)]))
+  return toHex(concatBytes([Uint8Array.of(0x02, subtypes[type]), encodeUint32(asn), encodeUint16(value)]))
 }
 
 export const sortCommunities = (numbers: readonly number[]): readonly number[] => [...numbers].sort((a, b) => a - b)
@@ -63,7 +64,7 @@ export const sortCommunities = (numbers: readonly number[]): readonly number[] =
 export const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
   [...communities].sort((a, b) => a[0] - b[0] || a[1] - b[1] || a[2] - b[2])
 
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
+const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
 export const encodeExtendedCommunities = (communities: readonly string[]): Uint8Array =>
   concatBytes(communities.map((text) => Buffer.from(text, "hex")))
@@ -71,7 +72,7 @@ export const encodeExtendedCommunities = (communities: readonly string[]): Uint8
 /** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
 export function decodeExtendedCommunities(bytes: Uint8Array): Result<readonly string[], string> {
   if (bytes.length === 0 || bytes.length % 8 !== 0) return err(`length ${bytes.length} is not a multiple of 8`)
-  const texts = Array.from({ length: bytes.length / 8 }, (_, i) => hex(bytes.subarray(i * 8, i * 8 + 8)))
+  const texts = Array.from({ length: bytes.length / 8 }, (_, i) => toHex(bytes.subarray(i * 8, i * 8 + 8)))
   return ok([...new Set(texts)].sort())
 }
 

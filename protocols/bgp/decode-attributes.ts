@@ -19,7 +19,7 @@ import { toDataView } from "./writer.ts"
 export interface AttributeError {
   readonly code: number
   readonly treatment: "discard" | "withdraw"
-  readonly reasons: string
+  readonly reason: string
 }
 
 interface Decoded {
@@ -52,34 +52,34 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
   const unknown: UnknownAttribute[] = []
   const errors: AttributeError[] = []
   const seen = new Set<number>()
-  for (const raw of split(bytes, errors)) {
+  for (const raw of splitAttributes(bytes, errors)) {
     if (seen.has(raw.code)) {
-      if (onceOnly.has(raw.code)) return malformedList(`attribute ${raw.code} appears twice`)
-      errors.push({ code: raw.code, treatment: "discard", reasons: "appears more than once" })
+      if (onceOnly.has(raw.code)) return rejectAttributeList(`attribute ${raw.code} appears twice`)
+      errors.push({ code: raw.code, treatment: "discard", reason: "appears more than once" })
       continue
     }
     seen.add(raw.code)
     const name = byCode.get(raw.code)
     if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
-      if ((raw.flags & OPTIONAL) === 0) return unrecognized(raw)
+      if ((raw.flags & OPTIONAL) === 0) return rejectUnrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
-    const row = attributeCodecs[name] as AttributeCodec<unknown>
-    const wrongFlags = ((raw.flags ^ row.flags) & (OPTIONAL | TRANSITIVE)) !== 0
-    const value = row.decode(raw.value, context)
-    if (!value.ok && row.malformed === "reset") return malformed(raw, value.error)
-    if (value.ok && (!wrongFlags || row.malformed === "reset")) found[name] = value.value
+    const codec = attributeCodecs[name] as AttributeCodec<unknown>
+    const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL | TRANSITIVE)) !== 0
+    const value = codec.decode(raw.value, context)
+    if (!value.ok && codec.malformed === "reset") return rejectMalformed(raw, value.error)
+    if (value.ok && (!hasWrongFlags || codec.malformed === "reset")) found[name] = value.value
     // Wrong flags cause treat-as-withdraw for any attribute (RFC 7606 §3 (c)).
-    if (wrongFlags) {
+    if (hasWrongFlags) {
       errors.push({
         code: raw.code,
         treatment: "withdraw",
-        reasons: `flags 0x${raw.flags.toString(16)} are invalid for this attribute`,
+        reason: `flags 0x${raw.flags.toString(16)} are invalid for this attribute`,
       })
-    } else if (!value.ok && row.malformed !== "reset") {
-      errors.push({ code: raw.code, treatment: row.malformed, reasons: value.error })
+    } else if (!value.ok && codec.malformed !== "reset") {
+      errors.push({ code: raw.code, treatment: codec.malformed, reason: value.error })
     }
   }
   if (unknown.length > 0) found["unknown"] = unknown
@@ -87,20 +87,20 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
 }
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
-function* split(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
+function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
   const view = toDataView(bytes)
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
     const header = (flags & EXTENDED_LENGTH) === 0 ? 3 : 4
     if (bytes.length - at < header) {
-      errors.push({ code: 0, treatment: "withdraw", reasons: `${bytes.length - at} octets left over` })
+      errors.push({ code: 0, treatment: "withdraw", reason: `${bytes.length - at} octets left over` })
       return
     }
     const code = view.getUint8(at + 1)
     const length = header === 3 ? view.getUint8(at + 2) : view.getUint16(at + 2)
     if (length > bytes.length - at - header) {
-      errors.push({ code, treatment: "withdraw", reasons: `length ${length} runs past the end of the attributes` })
+      errors.push({ code, treatment: "withdraw", reason: `length ${length} runs past the end of the attributes` })
       return
     }
     const end = at + header + length
@@ -120,11 +120,11 @@ function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: 
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const malformedList = (reason: string): ProtocolFailure =>
+const rejectAttributeList = (reason: string): ProtocolFailure =>
   toProtocolFailure(errorCode.update, updateSubcode.malformedAttributeList, reason)
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
-const malformed = (raw: Raw, reason: string): ProtocolFailure =>
+const rejectMalformed = (raw: Raw, reason: string): ProtocolFailure =>
   toProtocolFailure(
     errorCode.update,
     updateSubcode.optionalAttribute,
@@ -132,7 +132,7 @@ const malformed = (raw: Raw, reason: string): ProtocolFailure =>
     raw.whole.slice(),
   )
 
-const unrecognized = (raw: Raw): ProtocolFailure =>
+const rejectUnrecognized = (raw: Raw): ProtocolFailure =>
   toProtocolFailure(
     errorCode.update,
     updateSubcode.unrecognizedWellKnown,

@@ -7,7 +7,7 @@ export type SessionDownReason =
   | { readonly kind: "connection-lost"; readonly error?: string }
   | { readonly kind: "notification-received"; readonly notification: Notification }
   /** This speaker detected a protocol error, and sent a NOTIFICATION. */
-  | { readonly kind: "notification-sent"; readonly notification: Notification; readonly reasons: string }
+  | { readonly kind: "notification-sent"; readonly notification: Notification; readonly reason: string }
   | { readonly kind: "restarting" }
   | { readonly kind: "stopped"; readonly notification: Notification }
 
@@ -21,7 +21,7 @@ export function describeDownReason(cause: SessionDownReason): string {
     case "notification-received":
       return `peer sent NOTIFICATION ${describeNotification(cause.notification)}`
     case "notification-sent":
-      return `${cause.reasons}; sent NOTIFICATION ${describeNotification(cause.notification)}`
+      return `${cause.reason}; sent NOTIFICATION ${describeNotification(cause.notification)}`
     case "restarting":
       return "closed without a NOTIFICATION for a graceful restart"
     case "stopped":

@@ -1,11 +1,11 @@
 import { type Ip, isLinkLocal } from "../ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../prefix.ts"
 
-const prefixes = (...texts: readonly string[]): readonly Prefix[] =>
+const parsePrefixes = (...texts: readonly string[]): readonly Prefix[] =>
   texts.map((text) => parsePrefix(text)).filter((prefix) => prefix !== undefined)
 
 /** Unroutable ranges: this host, loopback, link-local, multicast and reserved (RFC 6890, RFC 1122 §3.2.1.3). */
-const notRouted = prefixes(
+const notRouted = parsePrefixes(
   "0.0.0.0/8",
   "127.0.0.0/8",
   "169.254.0.0/16",
@@ -17,8 +17,8 @@ const notRouted = prefixes(
 )
 
 export const isMartianPrefix = ({ address, length, family }: Prefix): boolean =>
-  notRouted.some((one) => one.family === family && length >= one.length && prefixContains(one, address))
+  notRouted.some((range) => range.family === family && length >= range.length && prefixContains(range, address))
 
 /** Returns true for an unroutable NEXT_HOP (RFC 4271 §6.3). Link-local is allowed. */
 export const isMartianNextHop = (hop: Ip): boolean =>
-  !isLinkLocal(hop) && notRouted.some((one) => prefixContains(one, hop))
+  !isLinkLocal(hop) && notRouted.some((range) => prefixContains(range, hop))

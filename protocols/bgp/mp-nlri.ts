@@ -53,14 +53,14 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   // The octet behind the next hop is reserved (RFC 4760 §3).
   const start = 4 + hopLength + 1
   if (start > bytes.length) return err(`next hop of ${hopLength} octets runs past the end`)
-  const hops = hopsFrom(bytes.subarray(4, 4 + hopLength), family)
+  const hops = decodeNextHop(bytes.subarray(4, 4 + hopLength), family)
   if (hops === undefined) return err(`invalid next hop length ${hopLength} for ${family}`)
   const nlri = decodeNlri(bytes.subarray(start), family)
-  return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reasons)
+  return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reason)
 }
 
 /** Decodes the next hop: 16 octets, 32 with a link-local address, or 4 for IPv4 routes only (RFC 2545 §3, RFC 8950 §3). */
-function hopsFrom(bytes: Uint8Array, family: Family): MpNextHop | undefined {
+function decodeNextHop(bytes: Uint8Array, family: Family): MpNextHop | undefined {
   if (bytes.length === 4 && family === "ipv6") return undefined
   if (bytes.length !== 4 && bytes.length !== 16 && bytes.length !== 32) return undefined
   const nextHop = ipFromBytes(bytes.subarray(0, Math.min(bytes.length, 16)))
@@ -73,5 +73,5 @@ export function decodeMpUnreach(bytes: Uint8Array): Result<MpUnreach, string> {
   const family = decodeMpFamily(bytes)
   if (family === undefined) return err("cut short")
   const withdrawn = decodeNlri(bytes.subarray(3), family)
-  return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reasons)
+  return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reason)
 }

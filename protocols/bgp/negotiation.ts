@@ -61,17 +61,17 @@ export interface LocalParameters {
 export function acceptOpen(open: Open, local: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
   const asn = getOpenAsn(open)
   if (!isExpectedAsn(asn, local))
-    return refused(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${wantedText(local)}`)
+    return rejectOpen(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
-    return refused(
+    return rejectOpen(
       openSubcode.unacceptableHoldTime,
       `hold time of ${open.holdSeconds} s, must be 0 or at least 3`,
       encodeUint16(open.holdSeconds),
     )
   }
-  if (open.identifier === "0.0.0.0") return refused(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
+  if (open.identifier === "0.0.0.0") return rejectOpen(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
   if (local.myASN === asn && open.identifier === local.identifier) {
-    return refused(openSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
+    return rejectOpen(openSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
   }
   return ok({
     peerASN: asn,
@@ -85,18 +85,18 @@ export function acceptOpen(open: Open, local: LocalParameters): Result<Negotiate
 
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
 function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, NegotiatedField> {
-  const remote = familiesOf(open)
+  const remote = listFamilies(open)
   const restart = findCapability(open, "graceful-restart")
   const encodings = findCapability(open, "extended-next-hop")?.encodings ?? []
-  const enhanced = findCapability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
+  const refreshKind = findCapability(open, "enhanced-route-refresh") !== undefined ? "enhanced" : "plain"
   const { gracefulRestart } = offer
   return omitUndefined({
     families: offer.families.filter((family) => remote.has(family)),
     extendedNextHop:
       offer.extendedNextHop === true &&
-      encodings.some((one) => toFamily(one) === "ipv4" && one.nextHopAfi === afi.ipv6),
+      encodings.some((entry) => toFamily(entry) === "ipv4" && entry.nextHopAfi === afi.ipv6),
     extendedMessage: offer.extendedMessage === true && findCapability(open, "extended-message") !== undefined,
-    routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? enhanced : "no",
+    routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? refreshKind : "no",
     gracefulRestart: gracefulRestart &&
       restart && { seconds: gracefulRestart.seconds, notifications: restart.notifications },
   })
@@ -104,8 +104,8 @@ function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<Negotia
 
 type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
 
-function familiesOf({ capabilities }: Open): ReadonlySet<Family> {
-  const named = capabilities.filter((one) => one.kind === "multiprotocol")
+function listFamilies({ capabilities }: Open): ReadonlySet<Family> {
+  const named = capabilities.filter((entry) => entry.kind === "multiprotocol")
   if (named.length === 0) return new Set(["ipv4"])
   return new Set(named.map(toFamily).filter((family) => family !== undefined))
 }
@@ -116,11 +116,11 @@ function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolea
   return asn === peerASN
 }
 
-function wantedText({ myASN, peerASN }: LocalParameters): string {
+function describeExpectedAsn({ myASN, peerASN }: LocalParameters): string {
   if (peerASN === "internal") return `${myASN} (the local ASN)`
   if (peerASN === "external") return "any ASN except the local one"
   return String(peerASN)
 }
 
-const refused = (subcode: number, reason: string, data?: Uint8Array): ProtocolFailure =>
+const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): ProtocolFailure =>
   toProtocolFailure(errorCode.open, subcode, reason, data)

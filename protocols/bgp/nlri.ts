@@ -41,8 +41,8 @@ function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): v
 /** Writes the leading octets of a canonical IPv6 address. */
 function writeIpv6(address: Ip, octets: number, into: Uint8Array, at: number): void {
   const [left = "", right] = address.split("::")
-  const head = groupsOf(left)
-  const tail = right === undefined ? [] : groupsOf(right)
+  const head = parseGroups(left)
+  const tail = right === undefined ? [] : parseGroups(right)
   into.fill(0, at, at + octets)
   const put = (group: number, index: number): void => {
     if (index * 2 < octets) into[at + index * 2] = group >> 8
@@ -53,7 +53,7 @@ function writeIpv6(address: Ip, octets: number, into: Uint8Array, at: number): v
 }
 
 /** Parses colon-separated groups, such as `2001:db8`, into 16-bit numbers. The text may end in a dotted quad. */
-function groupsOf(text: string): number[] {
+function parseGroups(text: string): number[] {
   if (text === "") return []
   return text.split(":").flatMap((part) => {
     if (!part.includes(".")) return Number.parseInt(part, 16)
@@ -104,15 +104,15 @@ export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly P
   while (at < bytes.length) {
     const length = bytes[at] ?? 0
     const octets = (length + 7) >> 3
-    if (length > bits) return invalid(`prefix length ${length} is longer than ${bits}`)
-    if (at + 1 + octets > bytes.length) return invalid(`prefix of ${octets} octets runs past the end of its field`)
-    prefixes.push(prefixFrom(bytes, at + 1, length, family))
+    if (length > bits) return rejectNlri(`prefix length ${length} is longer than ${bits}`)
+    if (at + 1 + octets > bytes.length) return rejectNlri(`prefix of ${octets} octets runs past the end of its field`)
+    prefixes.push(readPrefix(bytes, at + 1, length, family))
     at += 1 + octets
   }
   return ok(prefixes)
 }
 
-function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Family): Prefix {
+function readPrefix(bytes: Uint8Array, at: number, length: number, family: Family): Prefix {
   const octets = Uint8Array.from({ length: getAddressBits(family) / 8 }, (_, index) => {
     const bits = Math.min(8, Math.max(0, length - index * 8))
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
@@ -123,5 +123,5 @@ function prefixFrom(bytes: Uint8Array, at: number, length: number, family: Famil
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const invalid = (reason: string): ProtocolFailure =>
+const rejectNlri = (reason: string): ProtocolFailure =>
   toProtocolFailure(errorCode.update, updateSubcode.invalidNetworkField, reason)

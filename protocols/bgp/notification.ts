@@ -14,15 +14,15 @@ export interface ProtocolError {
   readonly code: number
   readonly subcode: number
   readonly data: Uint8Array
-  readonly reasons: string
+  readonly reason: string
 }
 
 export type ProtocolFailure = { readonly ok: false; readonly error: ProtocolError }
 
-const nothing = new Uint8Array(0)
+const noData = new Uint8Array(0)
 
 /** Builds a NOTIFICATION. `iana.ts` has the codes and subcodes. */
-export const createNotification = (code: number, subcode: number, data: Uint8Array = nothing): Notification => ({
+export const createNotification = (code: number, subcode: number, data: Uint8Array = noData): Notification => ({
   kind: "notification",
   code,
   subcode,
@@ -33,9 +33,9 @@ export const createNotification = (code: number, subcode: number, data: Uint8Arr
 export const toProtocolFailure = (
   code: number,
   subcode: number,
-  reasons: string,
-  data: Uint8Array = nothing,
-): ProtocolFailure => err({ code, subcode, data, reasons })
+  reason: string,
+  data: Uint8Array = noData,
+): ProtocolFailure => err({ code, subcode, data, reason })
 
 /** The maximum length of a shutdown communication, in octets of UTF-8 (RFC 9003 §2). */
 const communicationLimit = 255
@@ -70,12 +70,12 @@ export function describeNotification({ code, subcode, data }: Omit<Notification,
   if (known === undefined) return `unknown error code ${code}, subcode ${subcode}`
   if (subcode === 0) return known.name
   const name = `${known.name}/${known.subcodes[subcode] ?? `unknown subcode ${subcode}`}`
-  if (code === errorCode.cease && subcode === ceaseSubcode.hardReset) return `${name}${insideOf(data)}`
-  const text = code === errorCode.cease && carriesText(subcode) ? communicationIn(data) : ""
+  if (code === errorCode.cease && subcode === ceaseSubcode.hardReset) return `${name}${describeHardResetCause(data)}`
+  const text = code === errorCode.cease && carriesText(subcode) ? decodeCommunication(data) : ""
   return text === "" ? name : `${name} ("${text}")`
 }
 
-function insideOf(data: Uint8Array): string {
+function describeHardResetCause(data: Uint8Array): string {
   const [code, subcode] = data
   if (code === undefined || subcode === undefined) return ""
   const inner = { code, subcode, data: data.subarray(2) }
@@ -85,7 +85,7 @@ function insideOf(data: Uint8Array): string {
 }
 
 /** Returns the shutdown communication, or an empty string if its length or UTF-8 is invalid (RFC 9003 §2). */
-function communicationIn(data: Uint8Array): string {
+function decodeCommunication(data: Uint8Array): string {
   const length = data[0] ?? 0
   if (length === 0 || length > data.length - 1) return ""
   try {

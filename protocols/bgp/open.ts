@@ -61,18 +61,18 @@ export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offe
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
-export const getOpenAsn = (open: Open): number => fourOctetAs(open) ?? open.myAs
+export const getOpenAsn = (open: Open): number => findFourOctetAs(open) ?? open.myAs
 
 /** Returns true if the OPEN has the capability for 4-octet AS numbers (RFC 6793). */
-export const supportsFourOctetAs = (open: Open): boolean => fourOctetAs(open) !== undefined
+export const supportsFourOctetAs = (open: Open): boolean => findFourOctetAs(open) !== undefined
 
-const fourOctetAs = (open: Open): number | undefined => findCapability(open, "four-octet-as")?.asn
+const findFourOctetAs = (open: Open): number | undefined => findCapability(open, "four-octet-as")?.asn
 
 export function findCapability<K extends Capability["kind"]>(
   { capabilities }: Open,
   kind: K,
 ): Extract<Capability, { kind: K }> | undefined {
-  return capabilities.find((one): one is Extract<Capability, { kind: K }> => one.kind === kind)
+  return capabilities.find((capability): capability is Extract<Capability, { kind: K }> => capability.kind === kind)
 }
 
 /** Returns true if the peer advertises multiprotocol or graceful restart, and so understands End-of-RIB (RFC 4724 §2). */
@@ -100,7 +100,7 @@ const capabilitiesParameter = 2
 
 /** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
 export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
-  if (body.length < 10) return badLength(body.length + 19)
+  if (body.length < 10) return rejectLength(body.length + 19)
   const view = toDataView(body)
   const version = view.getUint8(0)
   if (version !== 4) {
@@ -112,7 +112,7 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
     )
   }
   const identifier = ipFromBytes(body.subarray(5, 9))
-  if (identifier === undefined) return badLength(body.length + 19)
+  if (identifier === undefined) return rejectLength(body.length + 19)
   const capabilities = decodeParameters(body)
   if (!capabilities.ok) return capabilities
   return ok({
@@ -125,7 +125,7 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
   })
 }
 
-const badLength = (length: number): ProtocolFailure =>
+const rejectLength = (length: number): ProtocolFailure =>
   toProtocolFailure(
     errorCode.header,
     headerSubcode.badLength,
@@ -135,35 +135,35 @@ const badLength = (length: number): ProtocolFailure =>
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
 function decodeParameters(body: Uint8Array): Result<readonly Capability[], ProtocolError> {
-  const extended = body[9] === 255 && body[10] === 255 && body.length >= 13
-  const start = extended ? 13 : 10
-  const declared = extended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
+  const isExtended = body[9] === 255 && body[10] === 255 && body.length >= 13
+  const start = isExtended ? 13 : 10
+  const declared = isExtended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
   const parameters = body.subarray(start)
   if (declared !== parameters.length) {
-    return malformed(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
+    return rejectParameter(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
   }
-  const header = extended ? 3 : 2
+  const header = isExtended ? 3 : 2
   const capabilities: Capability[] = []
   let at = 0
   while (at < parameters.length) {
-    if (parameters.length - at < header) return malformed("optional parameter without a length")
+    if (parameters.length - at < header) return rejectParameter("optional parameter without a length")
     const type = parameters[at] ?? 0
-    const length = extended ? toDataView(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
+    const length = isExtended ? toDataView(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
     const value = parameters.subarray(at + header, at + header + length)
-    if (value.length < length) return malformed(`optional parameter ${type} runs past the end`)
+    if (value.length < length) return rejectParameter(`optional parameter ${type} runs past the end`)
     if (type !== capabilitiesParameter) {
       const reason = `unknown optional parameter ${type}`
       return toProtocolFailure(errorCode.open, openSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
-    if (problem !== undefined) return malformed(problem)
+    if (problem !== undefined) return rejectParameter(problem)
     at += header + length
   }
   return ok(capabilities)
 }
 
 /** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
-const malformed = (reason: string): ProtocolFailure => toProtocolFailure(errorCode.open, 0, reason)
+const rejectParameter = (reason: string): ProtocolFailure => toProtocolFailure(errorCode.open, 0, reason)
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0

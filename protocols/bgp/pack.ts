@@ -38,7 +38,7 @@ export function* packUpdates(
     const common = encodeAttributes(attributes, context)
     if (mp === undefined) {
       const start = headerLength + 2 + 2 + common.length
-      for (const { prefixes, size } of chunks(all, limit - start)) {
+      for (const { prefixes, size } of splitIntoChunks(all, limit - start)) {
         const bytes = new Uint8Array(start + size)
         writeHeader(bytes, messageType.update)
         toDataView(bytes).setUint16(headerLength + 2, common.length)
@@ -51,9 +51,9 @@ export function* packUpdates(
     }
     const head = encodeMpReachHeader(mp.family, mp)
     const availableOctets = limit - headerLength - 4 - common.length - attributeHeader - head.length
-    for (const { prefixes } of chunks(all, availableOctets)) {
+    for (const { prefixes } of splitIntoChunks(all, availableOctets)) {
       const reach = withAttributeHeader(OPTIONAL, mpReachCode, concatBytes([head, encodeNlri(prefixes)]))
-      yield { bytes: updateOf([reach, common]), prefixes }
+      yield { bytes: buildAttributesOnlyUpdate([reach, common]), prefixes }
     }
   }
 }
@@ -61,7 +61,7 @@ export function* packUpdates(
 /** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
 export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxMessageLength): Generator<PackedUpdate> {
   const ipv4 = withdrawn.filter(({ family }) => family === "ipv4")
-  for (const { prefixes, size } of chunks(ipv4, limit - headerLength - 4)) {
+  for (const { prefixes, size } of splitIntoChunks(ipv4, limit - headerLength - 4)) {
     const bytes = new Uint8Array(headerLength + 4 + size)
     writeHeader(bytes, messageType.update)
     toDataView(bytes).setUint16(headerLength, size)
@@ -71,9 +71,9 @@ export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxMessag
   }
   const ipv6 = withdrawn.filter(({ family }) => family === "ipv6")
   const head = encodeMpUnreachHeader("ipv6")
-  for (const { prefixes } of chunks(ipv6, limit - headerLength - 4 - attributeHeader - head.length)) {
+  for (const { prefixes } of splitIntoChunks(ipv6, limit - headerLength - 4 - attributeHeader - head.length)) {
     const unreach = withAttributeHeader(OPTIONAL, mpUnreachCode, concatBytes([head, encodeNlri(prefixes)]))
-    yield { bytes: updateOf([unreach]), prefixes }
+    yield { bytes: buildAttributesOnlyUpdate([unreach]), prefixes }
   }
 }
 
@@ -83,7 +83,7 @@ const mpUnreachCode = 15
 const attributeHeader = 4
 
 /** Builds an UPDATE that has only attributes. The first one carries all routes (RFC 7606 §5.1). */
-function updateOf(attributes: readonly Uint8Array[]): Uint8Array {
+function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concatBytes(attributes)
   const bytes = new Uint8Array(headerLength + 4 + all.length)
   writeHeader(bytes, messageType.update)
@@ -96,7 +96,7 @@ function updateOf(attributes: readonly Uint8Array[]): Uint8Array {
 export const getMaxAttributesLength = (limit = maxMessageLength): number =>
   limit - headerLength - 4 - attributeHeader - 37 - 17
 
-function* chunks(
+function* splitIntoChunks(
   prefixes: readonly Prefix[],
   availableOctets: number,
 ): Generator<{ prefixes: readonly Prefix[]; size: number }> {

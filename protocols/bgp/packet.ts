@@ -81,19 +81,19 @@ export function writeHeader(message: Uint8Array, type: number): void {
 export function decode(bytes: Uint8Array, context: AttributeContext): Result<ReceivedMessage, ProtocolError> {
   const header = checkHeader(bytes)
   if (!header.ok) return header
-  if (header.value !== bytes.length) return badLength(bytes.length)
+  if (header.value !== bytes.length) return rejectLength(bytes.length)
   const body = bytes.subarray(headerLength)
   const type = toDataView(bytes).getUint8(18)
   switch (type) {
     case messageType.open:
       return decodeOpenBody(body)
     case messageType.update:
-      return body.length < 4 ? badLength(bytes.length) : decodeUpdateBody(body, context)
+      return body.length < 4 ? rejectLength(bytes.length) : decodeUpdateBody(body, context)
     case messageType.notification:
-      if (body.length < 2) return badLength(bytes.length)
+      if (body.length < 2) return rejectLength(bytes.length)
       return ok({ kind: "notification", code: body[0] ?? 0, subcode: body[1] ?? 0, data: body.slice(2) })
     case messageType.keepalive:
-      return body.length === 0 ? ok({ kind: "keepalive" }) : badLength(bytes.length)
+      return body.length === 0 ? ok({ kind: "keepalive" }) : rejectLength(bytes.length)
     case messageType.routeRefresh:
       // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
@@ -124,7 +124,7 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
  * advertise them (RFC 8654 §4).
  */
 export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
-  if (bytes.length < headerLength) return badLength(bytes.length)
+  if (bytes.length < headerLength) return rejectLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
       return toProtocolFailure(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones")
@@ -133,8 +133,8 @@ export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
   const type = bytes[18]
   const limit =
     type === messageType.open || type === messageType.keepalive ? maxMessageLength : maxExtendedMessageLength
-  return length < headerLength || length > limit ? badLength(length) : ok(length)
+  return length < headerLength || length > limit ? rejectLength(length) : ok(length)
 }
 
-const badLength = (length: number): ProtocolFailure =>
+const rejectLength = (length: number): ProtocolFailure =>
   toProtocolFailure(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, encodeUint16(length))

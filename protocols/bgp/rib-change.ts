@@ -17,15 +17,15 @@ interface Change<G extends Group> {
 export function diffRouteGroups<G extends Group>(
   before: readonly G[],
   after: readonly G[],
-  keyOf: (group: G) => string,
+  getKey: (group: G) => string,
 ): Change<G> | undefined {
-  const old = new Map(before.map((group) => [keyOf(group), group]))
-  const keys = new Set(after.map(keyOf))
+  const old = new Map(before.map((group) => [getKey(group), group]))
+  const keys = new Set(after.map(getKey))
   if (old.size < before.length || keys.size < after.length) return undefined
   const added: G[] = []
   const removed = new Set<string>()
   for (const group of after) {
-    const prefixes = walk(old.get(keyOf(group))?.prefixes ?? [], group.prefixes, removed)
+    const prefixes = diffSortedPrefixes(old.get(getKey(group))?.prefixes ?? [], group.prefixes, removed)
     if (prefixes === undefined) return undefined
     if (prefixes.length > 0) added.push({ ...group, prefixes })
   }
@@ -34,7 +34,11 @@ export function diffRouteGroups<G extends Group>(
 }
 
 /** Returns the added prefixes and collects the removed ones in `removed`. Returns undefined if `after` is not sorted. */
-function walk(before: readonly string[], after: readonly string[], removed: Set<string>): string[] | undefined {
+function diffSortedPrefixes(
+  before: readonly string[],
+  after: readonly string[],
+  removed: Set<string>,
+): string[] | undefined {
   const added: string[] = []
   let at = 0
   let last = ""

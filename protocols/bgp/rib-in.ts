@@ -42,7 +42,7 @@ export interface RibIn {
   /** Counts of rejected routes, possibly including earlier sessions. */
   readonly rejected: RejectionCounts
   /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
-  surplus: boolean
+  isOverLimit: boolean
 }
 
 /** The session parameters against which received routes are checked. */
@@ -57,7 +57,7 @@ export interface ImportContext {
 
 export interface ImportResult {
   /** True if routes were added, replaced or removed. */
-  readonly changed: boolean
+  readonly hasChanged: boolean
   /** The family of a route that exceeded the limit. */
   readonly exceeded?: Family
 }
@@ -77,7 +77,7 @@ export const emptyRejectionCounts = (): RejectionCounts => ({
 export const emptyRibIn = (rejected: RejectionCounts = emptyRejectionCounts()): RibIn => ({
   routes: new Map(),
   rejected,
-  surplus: false,
+  isOverLimit: false,
 })
 
 const defaultLocalPref = 100
@@ -94,33 +94,33 @@ export function importUpdate(
 ): ImportResult {
   const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
-  let changed = false
+  let hasChanged = false
   let exceeded: Family | undefined
-  const forget = ({ text }: Prefix): void => {
-    if (rib.routes.delete(text)) changed = true
+  const removeRoute = ({ text }: Prefix): void => {
+    if (rib.routes.delete(text)) hasChanged = true
   }
-  for (const prefix of update.withdrawn) forget(prefix)
-  for (const prefix of mpUnreach?.withdrawn ?? []) forget(prefix)
+  for (const prefix of update.withdrawn) removeRoute(prefix)
+  for (const prefix of mpUnreach?.withdrawn ?? []) removeRoute(prefix)
   if (errors.some(({ treatment }) => treatment === "withdraw")) rib.rejected.malformed += update.withdrawn.length
 
-  const take = (prefix: Prefix, hop: Hop): void => {
+  const importRoute = (prefix: Prefix, hop: Hop): void => {
     const verdict = checkRoute(prefix, hop, attributes, policy, context)
     if (typeof verdict === "string") {
       rib.rejected[verdict]++
-      return forget(prefix)
+      return removeRoute(prefix)
     }
     if (!rib.routes.has(prefix.text) && rib.routes.size >= policy.maximum) {
       rib.rejected.maximum++
-      rib.surplus = true
+      rib.isOverLimit = true
       exceeded = prefix.family
       return
     }
     rib.routes.set(prefix.text, verdict)
-    changed = true
+    hasChanged = true
   }
-  for (const prefix of update.nlri) take(prefix, { nextHop: attributes.nextHop })
-  for (const prefix of mpReach?.nlri ?? []) take(prefix, mpReach ?? {})
-  return { changed, ...(exceeded === undefined ? {} : { exceeded }) }
+  for (const prefix of update.nlri) importRoute(prefix, { nextHop: attributes.nextHop })
+  for (const prefix of mpReach?.nlri ?? []) importRoute(prefix, mpReach ?? {})
+  return { hasChanged, ...(exceeded === undefined ? {} : { exceeded }) }
 }
 
 interface Hop {
@@ -143,8 +143,8 @@ function checkRoute(
   // AS loop detection (RFC 4271 §9.1.2).
   if (asPath.some(({ asns }) => asns.includes(myASN))) return "loop"
   if (nextHop === undefined || nextHop === local || isMartianNextHop(nextHop)) return "next-hop"
-  const crossed = getIpFamily(nextHop) !== prefix.family
-  if (crossed && !(extendedNextHop && prefix.family === "ipv4")) return "next-hop"
+  const isOtherFamily = getIpFamily(nextHop) !== prefix.family
+  if (isOtherFamily && !(extendedNextHop && prefix.family === "ipv4")) return "next-hop"
   return {
     prefix,
     nextHop,

@@ -48,7 +48,7 @@ export interface RibDiff {
   /** Number of desired prefixes, including refused ones. */
   readonly wanted: number
   /** The baseline for the next incremental comparison. Absent if a prefix was refused or duplicated. */
-  readonly whole?: RibBaseline
+  readonly baseline?: RibBaseline
 }
 
 /** Groups that were advertised completely, with no refused or duplicate prefix. */
@@ -80,28 +80,28 @@ export interface RibOutUpdate {
 }
 
 /**
- * Computes the announcements and withdrawals that turn `sent` into `groups`. With the baseline `whole`, only changes
+ * Computes the announcements and withdrawals that turn `sent` into `groups`. With a `baseline`, only changes
  * are examined.
  */
 export function diffRibOut(
   groups: readonly RibOutGroup[],
   sent: SentRoutes,
   context: RibOutContext,
-  whole?: RibBaseline,
+  baseline?: RibBaseline,
 ): RibDiff {
-  const quick = whole === undefined ? undefined : differenceFrom(whole, groups, sent, context)
-  return quick ?? differenceOfAll(groups, sent, context)
+  const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
+  return quick ?? diffAllRoutes(groups, sent, context)
 }
 
-function differenceFrom(
+function diffFromBaseline(
   { groups: before, wanted }: RibBaseline,
   groups: readonly RibOutGroup[],
   sent: SentRoutes,
   context: RibOutContext,
 ): RibDiff | undefined {
   // A full comparison is cheaper when most routes are withdrawn.
-  if (2 * countOf(groups) < wanted) return undefined
-  const change = diffRouteGroups(before, groups, attributeKey)
+  if (2 * countPrefixes(groups) < wanted) return undefined
+  const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
   const touched = new Map<string, string>()
   for (const prefix of change.removed) touch(prefix)
@@ -116,32 +116,32 @@ function differenceFrom(
     const key = sent.get(prefix)
     if (key !== undefined) touched.set(prefix, key)
   }
-  const part = differenceOfAll(change.added, touched, context)
+  const part = diffAllRoutes(change.added, touched, context)
   const total = wanted - touched.size + part.wanted
-  return omitUndefined({ ...part, wanted: total, whole: part.whole && { groups, wanted: total } })
+  return omitUndefined({ ...part, wanted: total, baseline: part.baseline && { groups, wanted: total } })
 }
 
-function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): RibDiff {
-  const wanted = wantedIn(groups)
+function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): RibDiff {
+  const wanted = indexWantedRoutes(groups)
   const byKeyed = new Map<Keyed, Map<Family, Group | Omission>>()
   /** Prefixes that are not advertised. */
   const omitted = new Map<string, Omission>()
   let kept = 0
-  wanted.each((text, keyed) => {
+  wanted.forEach((text, keyed) => {
     const previous = sent.get(text)
     if (previous !== undefined) kept++
     if (previous === keyed.key) return
-    const prefix = prefixFrom(text)
+    const prefix = parseCanonicalPrefix(text)
     const group =
       prefix === undefined
         ? { reasons: `"${text}" is not a canonical prefix` }
-        : groupOf(byKeyed, keyed, prefix, context)
+        : getOrCreateGroup(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
   })
   const refused = [...omitted].flatMap(([prefix, { reasons }]) => (reasons === undefined ? [] : { prefix, reasons }))
   const count = wanted.size - omitted.size + refused.length
-  const once = wanted.size === countOf(groups)
+  const hasNoDuplicates = wanted.size === countPrefixes(groups)
   return omitUndefined({
     announce: byKeyed
       .values()
@@ -151,7 +151,7 @@ function differenceOfAll(groups: readonly RibOutGroup[], sent: SentRoutes, conte
     withdraw: kept === sent.size && omitted.size === 0 ? [] : findWithdrawals(sent, wanted, omitted),
     refused,
     wanted: count,
-    whole: once && refused.length === 0 ? { groups, wanted: count } : undefined,
+    baseline: hasNoDuplicates && refused.length === 0 ? { groups, wanted: count } : undefined,
   })
 }
 
@@ -160,7 +160,7 @@ interface Omission {
   readonly reasons?: string
 }
 
-function groupOf(
+function getOrCreateGroup(
   groups: Map<Keyed, Map<Family, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
@@ -169,7 +169,7 @@ function groupOf(
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
   let group = families.get(family)
-  if (group === undefined) families.set(family, (group = groupFor(keyed, family, context)))
+  if (group === undefined) families.set(family, (group = createGroup(keyed, family, context)))
   return group
 }
 
@@ -177,7 +177,7 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
   const withdraw: Prefix[] = []
   for (const text of sent.keys()) {
     if (wanted.has(text) && !omitted.has(text)) continue
-    const prefix = prefixFrom(text)
+    const prefix = parseCanonicalPrefix(text)
     if (prefix !== undefined) withdraw.push(prefix)
   }
   return withdraw
@@ -203,35 +203,35 @@ interface Keyed extends OutAttributes {
 interface Wanted {
   readonly size: number
   has(prefix: string): boolean
-  each(use: (prefix: string, keyed: Keyed) => void): void
+  forEach(use: (prefix: string, keyed: Keyed) => void): void
 }
 
-function wantedIn(groups: readonly RibOutGroup[]): Wanted {
+function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
   const [group, ...others] = groups
-  if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return wantedAlike(group)
+  if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return indexSingleGroup(group)
   const byPrefix = keyByPrefix(groups)
   return {
     size: byPrefix.size,
     has: (prefix) => byPrefix.has(prefix),
-    each: (use) => byPrefix.forEach((keyed, prefix) => use(prefix, keyed)),
+    forEach: (use) => byPrefix.forEach((keyed, prefix) => use(prefix, keyed)),
   }
 }
 
 /** Builds the desired prefixes from a single sorted group. This fast path needs no index. */
-function wantedAlike({ prefixes, ...attributes }: RibOutGroup): Wanted {
+function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
   const group = keyed(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
     size: prefixes.length,
     has: (prefix) => (all ??= new Set(prefixes)).has(prefix),
-    each: (use) => prefixes.forEach((prefix) => use(prefix, group)),
+    forEach: (use) => prefixes.forEach((prefix) => use(prefix, group)),
   }
 }
 
 const isAscending = (prefixes: readonly string[]): boolean =>
   prefixes.every((prefix, i) => i === 0 || (prefixes[i - 1] ?? "") < prefix)
 
-const countOf = (groups: readonly RibOutGroup[]): number =>
+const countPrefixes = (groups: readonly RibOutGroup[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
@@ -245,7 +245,7 @@ export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string,
     const group = keyed(attributes, byKey)
     for (const prefix of prefixes) {
       const known = byPrefix.get(prefix)
-      byPrefix.set(prefix, known === undefined || known === group ? group : united(known, group, byKey))
+      byPrefix.set(prefix, known === undefined || known === group ? group : mergeCommunities(known, group, byKey))
     }
   }
   return byPrefix
@@ -253,35 +253,35 @@ export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string,
 
 /** Interns attributes, so that equal attributes are the same object. */
 function keyed(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
-  const key = attributeKey(attributes)
+  const key = toAttributeKey(attributes)
   let known = byKey.get(key)
   if (known === undefined) byKey.set(key, (known = { ...attributes, key }))
   return known
 }
 
-const united = (first: Keyed, { communities }: Keyed, byKey: Map<string, Keyed>): Keyed =>
+const mergeCommunities = (first: Keyed, { communities }: Keyed, byKey: Map<string, Keyed>): Keyed =>
   keyed({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
 
-function attributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
+function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
   const sorted = communities.length < 2 ? (communities[0] ?? "") : [...new Set(communities)].sort().join(" ")
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
 
 /** Returns an empty group with these attributes, or the reason why they cannot be advertised. */
-function groupFor(route: Keyed, family: Family, context: RibOutContext): Group | Omission {
+function createGroup(route: Keyed, family: Family, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reasons: hop.reasons }
   const communities = parseCommunities(route.communities)
   if (!communities.ok) return { reasons: communities.error }
-  const classic = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
-  const common = attributesOf(route, communities.value, context)
-  const attributes: PathAttributes = classic ? { ...common, nextHop: hop.nextHop } : common
+  const usesNlriField = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
+  const common = buildPathAttributes(route, communities.value, context)
+  const attributes: PathAttributes = usesNlriField ? { ...common, nextHop: hop.nextHop } : common
   if (encodeAttributes(attributes, context).length > getMaxAttributesLength(context.limit)) {
     return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
-  const mp = classic ? undefined : omitUndefined<NonNullable<Group["mp"]>>({ family, nextHop, linkLocal })
+  const mp = usesNlriField ? undefined : omitUndefined<NonNullable<Group["mp"]>>({ family, nextHop, linkLocal })
   return omitUndefined<Group>({ key: route.key, attributes, mp, prefixes: [] })
 }
 
@@ -289,28 +289,28 @@ function groupFor(route: Keyed, family: Family, context: RibOutContext): Group |
  * Builds the path attributes (RFC 4271 §5.1). iBGP gets an empty AS_PATH and always a LOCAL_PREF, even 0. eBGP gets our AS number
  * and no LOCAL_PREF. For a peer without 4-octet support, a large number goes into AS4_PATH (RFC 6793 §4.2.2).
  */
-function attributesOf(
+function buildPathAttributes(
   { localPref, med, prepend = 0 }: OutAttributes,
   communities: Communities,
   { myASN, peerASN, fourOctet }: RibOutContext,
 ): PathAttributes {
-  const internal = myASN === peerASN
+  const isInternal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)
   const path = [{ type: "sequence", asns }] as const
   return omitUndefined({
     origin: "igp",
-    asPath: internal ? [] : path,
+    asPath: isInternal ? [] : path,
     multiExitDisc: med,
-    localPref: internal ? localPref : undefined,
+    localPref: isInternal ? localPref : undefined,
     ...communities,
-    as4Path: !internal && !fourOctet && myASN > 0xffff ? path : undefined,
+    as4Path: !isInternal && !fourOctet && myASN > 0xffff ? path : undefined,
   })
 }
 
 /** The maximum number of AS path prepends. One segment holds 255 AS numbers (RFC 4271 §4.3), and one is our own. */
 const prependLimit = 254
 
-function prefixFrom(text: string): Prefix | undefined {
+function parseCanonicalPrefix(text: string): Prefix | undefined {
   const quick = parseCanonicalIpv4Prefix(text)
   if (quick !== undefined) return quick
   const prefix = parsePrefix(text)

@@ -6,15 +6,15 @@ export interface RibGroup extends Omit<RibOutGroup, "prefixes"> {
   readonly waiting: readonly string[]
 }
 
-/** Groups a peer's routes for display, without the prefixes for which `skipped` returns true. */
+/** Groups a peer's routes for display, without the prefixes for which `isSkipped` returns true. */
 export function buildRibView(
   groups: readonly RibOutGroup[],
   sent: SentRoutes,
-  skipped: (prefix: string) => boolean,
+  isSkipped: (prefix: string) => boolean,
 ): readonly RibGroup[] {
   const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<RibOutGroup, "prefixes">>()
   for (const [prefix, { key, ...attributes }] of keyByPrefix(groups)) {
-    if (skipped(prefix)) continue
+    if (isSkipped(prefix)) continue
     let group = byKey.get(key)
     if (group === undefined) {
       const communities = [...new Set(attributes.communities)].sort()

@@ -93,7 +93,7 @@ export type Event =
   | { readonly kind: "protocol-error"; readonly error: ProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function offerOf({ config, wasEstablished }: Session): CapabilityOffer {
+function buildOffer({ config, wasEstablished }: Session): CapabilityOffer {
   const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
@@ -150,7 +150,7 @@ const unexpectedSubcodes: { readonly [S in State]?: number } = {
   established: fsmSubcode.established,
 }
 /** Rejects a message that is invalid in this state (RFC 6608). */
-const unexpected = (session: Session, event: Event, random: number): Step =>
+const rejectUnexpected = (session: Session, event: Event, random: number): Step =>
   notifyAndClose(
     session,
     createNotification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
@@ -165,8 +165,8 @@ const unexpected = (session: Session, event: Event, random: number): Step =>
 const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
-    const reasons = `${missing} (possible cause: TTL security on one side only)`
-    return notifyAndClose(session, createNotification(errorCode.holdTimer, 0), reasons, random)
+    const reason = `${missing} (possible cause: TTL security on one side only)`
+    return notifyAndClose(session, createNotification(errorCode.holdTimer, 0), reason, random)
   }
 
 const connected = {
@@ -186,7 +186,7 @@ const connected = {
   notification: (session, event, random) =>
     closeAndRetry(session, "idle", { kind: "notification-received", notification: event.notification }, random),
   "protocol-error": (session, { error }, random) =>
-    notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reasons, random),
+    notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reason, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
     const message = needsHardReset(session, notification) ? toHardReset(notification) : notification
@@ -244,37 +244,37 @@ const table: Table = {
       const verdict = acceptOpen(open, {
         ...session.config,
         identifier: session.identifier,
-        offer: offerOf(session),
+        offer: buildOffer(session),
       })
       if (!verdict.ok) {
-        const { code, subcode, data, reasons } = verdict.error
-        return notifyAndClose(session, createNotification(code, subcode, data), reasons, random)
+        const { code, subcode, data, reason } = verdict.error
+        return notifyAndClose(session, createNotification(code, subcode, data), reason, random)
       }
       const next: Session = { ...session, state: "open-confirm", negotiated: verdict.value }
-      return [next, [sendKeepalive, ...restartTimers(next, random), changed(session, next)]]
+      return [next, [sendKeepalive, ...restartTimers(next, random), buildStateChange(session, next)]]
     },
-    keepalive: unexpected,
-    update: unexpected,
-    "route-refresh": unexpected,
+    keepalive: rejectUnexpected,
+    update: rejectUnexpected,
+    "route-refresh": rejectUnexpected,
   },
   "open-confirm": {
     ...connected,
     "hold-timer": onOpenTimeout("peer sent an OPEN but did not confirm ours"),
     "keepalive-timer": onKeepaliveTimer,
     "stable-timer": ignore,
-    open: unexpected,
+    open: rejectUnexpected,
     keepalive: (session) => {
       const next: Session = { ...session, state: "established" }
-      return [next, [...restartHold(next), stableTimer, changed(session, next)]]
+      return [next, [...restartHold(next), stableTimer, buildStateChange(session, next)]]
     },
-    update: unexpected,
-    "route-refresh": unexpected,
+    update: rejectUnexpected,
+    "route-refresh": rejectUnexpected,
   },
   established: {
     ...connected,
     "keepalive-timer": onKeepaliveTimer,
     "stable-timer": (session) => [{ ...session, failures: 0 }, []],
-    open: unexpected,
+    open: rejectUnexpected,
     keepalive: (session) => [session, restartHold(session)],
     // Only the hold timer is handled here. `rib-in.ts` processes the routes.
     update: (session) => [session, restartHold(session)],
@@ -292,19 +292,19 @@ const table: Table = {
 const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableSessionMs }
 const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
 
-const changed = (from: Session, to: Session, reason?: SessionDownReason): Effect =>
+const buildStateChange = (from: Session, to: Session, reason?: SessionDownReason): Effect =>
   omitUndefined({ kind: "state-changed", from: from.state, to: to.state, reason })
 
 function connect(session: Session): Step {
   if (session.config.passive === true) return wait(session)
   const next: Session = { ...session, state: "connect" }
-  return [next, [{ kind: "connect" }, changed(session, next)]]
+  return [next, [{ kind: "connect" }, buildStateChange(session, next)]]
 }
 
 function wait(session: Session): Step {
   if (session.state === "active") return [session, []]
   const next: Session = { ...session, state: "active" }
-  return [next, [changed(session, next)]]
+  return [next, [buildStateChange(session, next)]]
 }
 
 /** Returns the effects that start the timers of a session that replaces another. */
@@ -316,11 +316,11 @@ export const restartSessionTimers = (session: Session, random: number): readonly
 
 function onTcpOpened(
   session: Session,
-  { local, identifier: standIn }: Extract<Event, { kind: "tcp-opened" }>,
+  { local, identifier: interfaceIdentifier }: Extract<Event, { kind: "tcp-opened" }>,
   random: number,
 ): Step {
   const { myASN, holdSeconds, routerId, fallbackId } = session.config
-  const identifier = routerId ?? standIn ?? (getIpFamily(local) === "ipv4" ? local : fallbackId)
+  const identifier = routerId ?? interfaceIdentifier ?? (getIpFamily(local) === "ipv4" ? local : fallbackId)
   if (identifier === undefined) {
     const error = "there is no IPv4 address for the BGP identifier, and no router id is configured"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
@@ -329,9 +329,9 @@ function onTcpOpened(
   return [
     next,
     [
-      { kind: "send", message: buildOpen(myASN, holdSeconds, identifier, offerOf(session)) },
+      { kind: "send", message: buildOpen(myASN, holdSeconds, identifier, buildOffer(session)) },
       { kind: "set-timer", timer: "hold", afterMs: openWaitMs },
-      changed(session, next),
+      buildStateChange(session, next),
     ],
   ]
 }
@@ -348,7 +348,7 @@ export const getKeepaliveSeconds = ({ config, negotiated }: Session): number =>
 function restartKeepalive(session: Session, random: number): readonly Effect[] {
   const seconds = getKeepaliveSeconds(session)
   if (seconds === 0) return []
-  return [{ kind: "set-timer", timer: "keepalive", afterMs: jittered(seconds * 1000, random) }]
+  return [{ kind: "set-timer", timer: "keepalive", afterMs: applyJitter(seconds * 1000, random) }]
 }
 
 function restartHold({ negotiated }: Session): readonly Effect[] {
@@ -363,7 +363,7 @@ const restartTimers = (session: Session, random: number): readonly Effect[] => [
   ...restartKeepalive(session, random),
 ]
 
-const wasKnown = ({ wasEstablished, state }: Session): boolean => wasEstablished || state === "established"
+const wasEverEstablished = ({ wasEstablished, state }: Session): boolean => wasEstablished || state === "established"
 
 /**
  * Returns true if a Cease must be a Hard Reset for the peer to remove our routes (RFC 8538 §3, §4). A configuration
@@ -375,8 +375,8 @@ const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification
   subcode !== ceaseSubcode.otherConfigurationChange
 
 /** Sends a NOTIFICATION and closes the connection. */
-function notifyAndClose(session: Session, message: Notification, reasons: string, random: number): Step {
-  const reason: SessionDownReason = { kind: "notification-sent", notification: message, reasons }
+function notifyAndClose(session: Session, message: Notification, detail: string, random: number): Step {
+  const reason: SessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
   const [next, effects] = closeAndRetry(session, "idle", reason, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
@@ -384,14 +384,20 @@ function notifyAndClose(session: Session, message: Notification, reasons: string
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
 function closeAndRetry(session: Session, state: State, reason: SessionDownReason, random: number): Step {
   const { config, isStarted, failures } = session
-  const next: Session = { config, isStarted, failures: failures + 1, state, wasEstablished: wasKnown(session) }
+  const next: Session = {
+    config,
+    isStarted,
+    failures: failures + 1,
+    state,
+    wasEstablished: wasEverEstablished(session),
+  }
   return [
     next,
     [
       { kind: "close" },
       { kind: "cancel-timers" },
-      { kind: "set-timer", timer: "retry", afterMs: retryMs(session, random) },
-      changed(session, next, reason),
+      { kind: "set-timer", timer: "retry", afterMs: computeRetryMs(session, random) },
+      buildStateChange(session, next, reason),
     ],
   ]
 }
@@ -402,18 +408,18 @@ function stopWith(session: Session, message: Notification | undefined, first: re
     state: "idle",
     isStarted: false,
     failures: 0,
-    wasEstablished: wasKnown(session),
+    wasEstablished: wasEverEstablished(session),
   }
   const reason: SessionDownReason =
     message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
-  return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, changed(session, next, reason)]]
+  return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, buildStateChange(session, next, reason)]]
 }
 
 /** Returns the reconnect delay. With MetalLB's settings, it is 0, 1, 2, 4 … 120 seconds. */
-function retryMs({ config, failures }: Session, random: number): number {
+function computeRetryMs({ config, failures }: Session, random: number): number {
   if (failures === 0) return 0
-  return jittered(Math.min(config.retry.maxMs, config.retry.firstMs * 2 ** Math.min(failures - 1, 30)), random)
+  return applyJitter(Math.min(config.retry.maxMs, config.retry.firstMs * 2 ** Math.min(failures - 1, 30)), random)
 }
 
 /** Multiplies by a random factor between 0.75 and 1 (RFC 4271 §10). */
-const jittered = (ms: number, random: number): number => Math.round(ms * (0.75 + (0.25 * random) / 2 ** 32))
+const applyJitter = (ms: number, random: number): number => Math.round(ms * (0.75 + (0.25 * random) / 2 ** 32))

@@ -75,7 +75,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   if (!decoded.ok) return decoded
   const { attributes } = decoded.value
   const update: Update = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
-  const errors = [...decoded.value.errors, ...missing(update, decoded.value.errors)]
+  const errors = [...decoded.value.errors, ...findMissingAttributes(update, decoded.value.errors)]
   if (errors.some(({ treatment }) => treatment === "withdraw")) {
     const routes = extractRoutes(update)
     const all = [...routes.withdrawn, ...routes.announced]
@@ -99,15 +99,15 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
 }
 
 /** Finds missing mandatory attributes, which cause treat-as-withdraw (RFC 7606 §3 (d)). */
-function missing({ attributes, nlri }: Update, errors: readonly AttributeError[]): AttributeError[] {
+function findMissingAttributes({ attributes, nlri }: Update, errors: readonly AttributeError[]): AttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
-    { code: 1, present: attributes.origin !== undefined },
-    { code: 2, present: attributes.asPath !== undefined },
+    { code: 1, isPresent: attributes.origin !== undefined },
+    { code: 2, isPresent: attributes.asPath !== undefined },
     // Routes in MP_REACH_NLRI need no NEXT_HOP attribute (RFC 4760 §3).
-    { code: 3, present: attributes.nextHop !== undefined || nlri.length === 0 },
+    { code: 3, isPresent: attributes.nextHop !== undefined || nlri.length === 0 },
   ]
   return mandatory
-    .filter(({ code, present }) => !present && !errors.some((known) => known.code === code))
-    .map(({ code }) => ({ code, treatment: "withdraw", reasons: "mandatory attribute is missing" }))
+    .filter(({ code, isPresent }) => !isPresent && !errors.some((known) => known.code === code))
+    .map(({ code }) => ({ code, treatment: "withdraw", reason: "mandatory attribute is missing" }))
 }

@@ -91,11 +91,11 @@ export const listNeighbourFamilies = ({
 export const getPrefixFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
 
 /** Sorts by a string key in code unit order, to match MetalLB's output. */
-export const sortByKey = <T>(all: Iterable<T>, key: (one: T) => string): readonly T[] =>
+export const sortByKey = <T>(all: Iterable<T>, getKey: (item: T) => string): readonly T[] =>
   [...all]
-    .map((one) => [key(one), one] as const)
+    .map((item) => [getKey(item), item] as const)
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
-    .map(([, one]) => one)
+    .map(([, item]) => item)
 
 export const sortUnique = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
 
@@ -107,15 +107,18 @@ export const listRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[]
   sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function groupPrefixesBy<K>(routes: readonly NeighbourRoutes[], values: (one: NeighbourRoutes) => readonly K[]) {
-  const by = new Map<K, string[]>()
-  for (const one of routes)
-    for (const value of values(one)) {
-      const known = by.get(value)
-      if (known === undefined) by.set(value, [...one.prefixes])
-      else known.push(...one.prefixes)
+export function groupPrefixesBy<K>(
+  routes: readonly NeighbourRoutes[],
+  values: (group: NeighbourRoutes) => readonly K[],
+) {
+  const byValue = new Map<K, string[]>()
+  for (const group of routes)
+    for (const value of values(group)) {
+      const known = byValue.get(value)
+      if (known === undefined) byValue.set(value, [...group.prefixes])
+      else known.push(...group.prefixes)
     }
-  return by
+  return byValue
 }
 
 export const isLargeCommunity = (community: string): boolean => community.split(":").length === 3

@@ -62,7 +62,7 @@ export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName
       id: router.id,
       vrf: router.vrf,
       prefixes: prefixes.length > 0 ? prefixes : undefined,
-      neighbors: sortByKey(router.neighbours, keyWithin(router)).map(neighbourSpec),
+      neighbors: sortByKey(router.neighbours, createNeighbourSortKey(router)).map(buildNeighbourSpec),
     })
   })
   const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
@@ -77,12 +77,12 @@ export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName
   }
 }
 
-const keyWithin =
+const createNeighbourSortKey =
   (router: { readonly asn: number; readonly vrf?: string }) =>
   ({ asn, at, sourceAddress }: FrrNeighborConfig): string =>
     `${asn}@${at}-${router.asn}@${sourceAddress ?? "<nil>"}${router.vrf === undefined ? "" : `/${router.vrf}`}`
 
-function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
+function buildNeighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
   const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbour
   return omitUndefined({
     interface: unnumbered ? at : undefined,
@@ -92,9 +92,9 @@ function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
     port,
     password,
     passwordSecret,
-    holdTime: timers && goDuration(timers.holdMs),
-    keepaliveTime: timers && goDuration(timers.keepaliveMs),
-    connectTime: connectSeconds === undefined ? undefined : goDuration(connectSeconds * 1000),
+    holdTime: timers && formatGoDuration(timers.holdMs),
+    keepaliveTime: timers && formatGoDuration(timers.keepaliveMs),
+    connectTime: connectSeconds === undefined ? undefined : formatGoDuration(connectSeconds * 1000),
     ebgpMultiHop: neighbour.multihop || undefined,
     bfdProfile,
     enableGracefulRestart: neighbour.gracefulRestart || undefined,
@@ -106,7 +106,7 @@ function neighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
 
 function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourSpec["toAdvertise"]> {
   const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
-  const communities = groupPrefixesBy(routes, (one) => one.communities.map(formatCommunityName))
+  const communities = groupPrefixesBy(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
   return omitUndefined({
@@ -123,7 +123,7 @@ function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourS
 }
 
 /** Formats a duration as `metav1.Duration` does, such as `1m30s`. */
-function goDuration(ms: number): string {
+function formatGoDuration(ms: number): string {
   if (ms === 0) return "0s"
   if (ms < 1000) return `${Number(ms.toFixed(6))}ms`
   const hours = Math.floor(ms / 3_600_000)

@@ -41,9 +41,11 @@ export function renderFrrConf(
     `hostname ${hostname}`,
     "ip nht resolve-via-default",
     "ipv6 nht resolve-via-default",
-    ...routers.flatMap((router) => router.neighbours.flatMap((one) => filters(one, nameOf(one, router), router.asn))),
-    ...routers.flatMap(routerLines),
-    ...bfdLines(configuration.bfdProfiles),
+    ...routers.flatMap((router) =>
+      router.neighbours.flatMap((neighbour) => renderFilters(neighbour, getNeighbourId(neighbour, router), router.asn)),
+    ),
+    ...routers.flatMap(renderRouter),
+    ...renderBfdProfiles(configuration.bfdProfiles),
   ]
   return `${lines.join("\n")}\n${extras === "" || extras.endsWith("\n") ? extras : `${extras}\n`}`
 }
@@ -85,10 +87,10 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:65284", "no-peer"],
 ])
 
-const nameOf = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighbourId(at, vrf)
+const getNeighbourId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighbourId(at, vrf)
 
 const families: readonly Family[] = ["ipv4", "ipv6"]
-const ipWord = (family: Family): string => (family === "ipv4" ? "ip" : "ipv6")
+const getIpKeyword = (family: Family): string => (family === "ipv4" ? "ip" : "ipv6")
 
 /** A prefix list and the `set` clause of its route map entry. */
 interface RouteMapEntry {
@@ -98,16 +100,16 @@ interface RouteMapEntry {
   readonly prefixes: readonly string[]
 }
 
-function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number): string[] {
+function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: number): string[] {
   const { routes, localAsn = routerAsn } = neighbour
   const lines = [`route-map ${name}-in deny 20`]
   const entries = [
-    ...routeMapEntries(
+    ...buildRouteMapEntries(
       routes,
       ({ localPref }) => (localPref === 0 ? [] : [localPref]),
       (value, word) => ({ list: `${name}-${value}-${word}-localpref-prefixes`, set: `local-preference ${value}` }),
     ),
-    ...routeMapEntries(
+    ...buildRouteMapEntries(
       routes,
       ({ communities }) => communities,
       (community, word) => ({
@@ -116,12 +118,12 @@ function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number):
       }),
     ),
     // These entries implement Troupe's own annotations. MetalLB's frr.conf has no such entries.
-    ...routeMapEntries(
+    ...buildRouteMapEntries(
       routes,
       ({ med }) => (med === undefined ? [] : [med]),
       (value, word) => ({ list: `${name}-${value}-${word}-med-prefixes`, set: `metric ${value}` }),
     ),
-    ...routeMapEntries(
+    ...buildRouteMapEntries(
       routes,
       ({ prepend }) => (prepend === undefined || !isExternal(neighbour, routerAsn) ? [] : [prepend]),
       (times, word) => ({
@@ -133,9 +135,9 @@ function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number):
   let entry = 0
   for (const { list, family, set, prefixes } of entries) {
     lines.push(
-      ...prefixList(family, list, prefixes),
+      ...renderPrefixList(family, list, prefixes),
       `route-map ${name}-out permit ${++entry}`,
-      `  match ${ipWord(family)} address prefix-list ${list}`,
+      `  match ${getIpKeyword(family)} address prefix-list ${list}`,
       `  set ${set}`,
       "  on-match next",
     )
@@ -146,38 +148,40 @@ function filters(neighbour: FrrNeighborConfig, name: string, routerAsn: number):
     const list = `${name}-allowed-${family}`
     lines.push(
       ...(prefixes.length === 0
-        ? [`${ipWord(family)} prefix-list ${list} seq 1 deny any`]
-        : prefixList(family, list, prefixes)),
+        ? [`${getIpKeyword(family)} prefix-list ${list} seq 1 deny any`]
+        : renderPrefixList(family, list, prefixes)),
     )
   }
   for (const family of families) {
     lines.push(
       `route-map ${name}-out permit ${++entry}`,
-      `  match ${ipWord(family)} address prefix-list ${name}-allowed-${family}`,
+      `  match ${getIpKeyword(family)} address prefix-list ${name}-allowed-${family}`,
     )
   }
   return lines
 }
 
 /** Builds one route map entry per attribute value and family, sorted by list name. */
-function routeMapEntries<K>(
+function buildRouteMapEntries<K>(
   routes: readonly NeighbourRoutes[],
-  values: (one: NeighbourRoutes) => readonly K[],
+  values: (group: NeighbourRoutes) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
   const entries = [...groupPrefixesBy(routes, values)].flatMap(([value, prefixes]) =>
     families.flatMap((family): RouteMapEntry[] => {
-      const its = sortUnique(prefixes.filter((prefix) => getPrefixFamily(prefix) === family))
-      return its.length === 0 ? [] : [{ ...format(value, ipWord(family)), family, prefixes: its }]
+      const familyPrefixes = sortUnique(prefixes.filter((prefix) => getPrefixFamily(prefix) === family))
+      return familyPrefixes.length === 0
+        ? []
+        : [{ ...format(value, getIpKeyword(family)), family, prefixes: familyPrefixes }]
     }),
   )
   return sortByKey(entries, ({ list }) => list)
 }
 
-const prefixList = (family: Family, name: string, prefixes: readonly string[]): string[] =>
-  prefixes.map((prefix, i) => `${ipWord(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
+const renderPrefixList = (family: Family, name: string, prefixes: readonly string[]): string[] =>
+  prefixes.map((prefix, i) => `${getIpKeyword(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
-function routerLines(router: FrrRouter): string[] {
+function renderRouter(router: FrrRouter): string[] {
   const prefixes = listRouterPrefixes(router)
   return [
     `router bgp ${router.asn}${router.vrf === undefined ? "" : ` vrf ${router.vrf}`}`,
@@ -186,14 +190,16 @@ function routerLines(router: FrrRouter): string[] {
     "  no bgp default ipv4-unicast",
     "  bgp graceful-restart preserve-fw-state",
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
-    ...router.neighbours.flatMap((neighbour) => sessionLines(neighbour, router.asn)),
+    ...router.neighbours.flatMap((neighbour) => renderSession(neighbour, router.asn)),
     ...router.neighbours.flatMap((neighbour) =>
-      listNeighbourFamilies(neighbour).flatMap((family) => familyLines(neighbour, nameOf(neighbour, router), family)),
+      listNeighbourFamilies(neighbour).flatMap((family) =>
+        renderNeighbourFamily(neighbour, getNeighbourId(neighbour, router), family),
+      ),
     ),
     ...families.flatMap((family) => {
       const networks = prefixes.filter((prefix) => getPrefixFamily(prefix) === family)
       if (networks.length === 0) return []
-      return inFamily(
+      return renderAddressFamily(
         family,
         networks.map((prefix) => `network ${prefix}`),
       )
@@ -204,10 +210,10 @@ function routerLines(router: FrrRouter): string[] {
 const isExternal = ({ asn }: FrrNeighborConfig, routerAsn: number): boolean =>
   asn === "external" || (typeof asn === "number" && asn !== routerAsn)
 
-function sessionLines(neighbour: FrrNeighborConfig, routerAsn: number): string[] {
+function renderSession(neighbour: FrrNeighborConfig, routerAsn: number): string[] {
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbour
   const { ttlSecurityHops } = neighbour
-  const seconds = (ms: number): number => Math.trunc(ms / 1000)
+  const toSeconds = (ms: number): number => Math.trunc(ms / 1000)
   const isIpv6Only = !unnumbered && listNeighbourFamilies(neighbour).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
@@ -218,7 +224,7 @@ function sessionLines(neighbour: FrrNeighborConfig, routerAsn: number): string[]
         : []),
     ...(localAsn === undefined ? [] : [`local-as ${localAsn} no-prepend replace-as`]),
     ...(neighbour.port === 0 ? [] : [`port ${neighbour.port}`]),
-    ...(timers === undefined ? [] : [`timers ${seconds(timers.keepaliveMs)} ${seconds(timers.holdMs)}`]),
+    ...(timers === undefined ? [] : [`timers ${toSeconds(timers.keepaliveMs)} ${toSeconds(timers.holdMs)}`]),
     ...(connectSeconds === undefined ? [] : [`timers connect ${connectSeconds}`]),
     ...(password === undefined ? [] : [`password ${password}`]),
     ...(sourceAddress === undefined ? [] : [`update-source ${sourceAddress}`]),
@@ -228,35 +234,36 @@ function sessionLines(neighbour: FrrNeighborConfig, routerAsn: number): string[]
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 
-const familyLines = ({ at }: FrrNeighborConfig, name: string, family: Family): string[] =>
-  inFamily(family, [
+const renderNeighbourFamily = ({ at }: FrrNeighborConfig, name: string, family: Family): string[] =>
+  renderAddressFamily(family, [
     `neighbor ${at} activate`,
     `neighbor ${at} route-map ${name}-in in`,
     `neighbor ${at} route-map ${name}-out out`,
   ])
 
-const inFamily = (family: Family, lines: readonly string[]): string[] => [
+const renderAddressFamily = (family: Family, lines: readonly string[]): string[] => [
   `  address-family ${family} unicast`,
   ...lines.map((line) => `    ${line}`),
   "  exit-address-family",
 ]
 
-function bfdLines(profiles: readonly FrrBfdProfile[]): string[] {
+function renderBfdProfiles(profiles: readonly FrrBfdProfile[]): string[] {
   if (profiles.length === 0) return []
-  const line = (text: string, value: number | undefined): string[] => (value === undefined ? [] : [`${text} ${value}`])
+  const renderSetting = (text: string, value: number | undefined): string[] =>
+    value === undefined ? [] : [`${text} ${value}`]
   return [
     "bfd",
     ...sortByKey(profiles, ({ name }) => name).flatMap((profile) => [
       `  profile ${profile.name}`,
       ...[
-        ...line("receive-interval", profile.receiveInterval),
-        ...line("transmit-interval", profile.transmitInterval),
-        ...line("detect-multiplier", profile.detectMultiplier),
+        ...renderSetting("receive-interval", profile.receiveInterval),
+        ...renderSetting("transmit-interval", profile.transmitInterval),
+        ...renderSetting("detect-multiplier", profile.detectMultiplier),
         ...(profile.echoMode === true ? ["echo-mode"] : []),
-        ...line("echo receive-interval", profile.echoInterval),
-        ...line("echo transmit-interval", profile.echoInterval),
+        ...renderSetting("echo receive-interval", profile.echoInterval),
+        ...renderSetting("echo transmit-interval", profile.echoInterval),
         ...(profile.passiveMode === true ? ["passive-mode"] : []),
-        ...line("minimum-ttl", profile.minimumTtl),
+        ...renderSetting("minimum-ttl", profile.minimumTtl),
       ].map((text) => `    ${text}`),
     ]),
   ]

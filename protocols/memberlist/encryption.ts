@@ -31,11 +31,11 @@ export interface EncryptionParameters {
 }
 
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
-export function encrypt(plain: Uint8Array, sealing: EncryptionParameters, additional: Uint8Array): Uint8Array {
-  const { key, nonce, version = 1 } = sealing
-  const cipher = createCipheriv(algorithm(key), key, nonce)
+export function encrypt(plain: Uint8Array, encryption: EncryptionParameters, additional: Uint8Array): Uint8Array {
+  const { key, nonce, version = 1 } = encryption
+  const cipher = createCipheriv(getAlgorithm(key), key, nonce)
   cipher.setAAD(additional)
-  const sealed = cipher.update(version === 0 ? padded(plain) : plain)
+  const sealed = cipher.update(version === 0 ? pad(plain) : plain)
   cipher.final()
   return Buffer.concat([Uint8Array.of(version), nonce, sealed, cipher.getAuthTag()])
 }
@@ -44,12 +44,12 @@ export function getEncryptedLength(plainBytes: number, version: EncryptionVersio
   return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
 }
 
-/** Decrypts with the first matching key, and passes that key to `fits`. Accepts both encryption versions. */
+/** Decrypts with the first matching key, and passes that key to `onKeyMatched`. Accepts both encryption versions. */
 export function decrypt(
   payload: Uint8Array,
   keys: readonly Uint8Array[],
   additional: Uint8Array,
-  fits?: (key: Uint8Array) => void,
+  onKeyMatched?: (key: Uint8Array) => void,
 ): Result<Uint8Array, EncryptionError> {
   const version = payload[0]
   if (version === undefined) return err({ kind: "ciphertext-too-short", actual: 0 })
@@ -60,7 +60,7 @@ export function decrypt(
   const sealed = payload.subarray(1 + NONCE_BYTES, payload.length - TAG_BYTES)
   const tag = payload.subarray(payload.length - TAG_BYTES)
   for (const key of keys) {
-    const decipher = createDecipheriv(algorithm(key), key, nonce)
+    const decipher = createDecipheriv(getAlgorithm(key), key, nonce)
     decipher.setAAD(additional)
     decipher.setAuthTag(tag)
     const plain = decipher.update(sealed)
@@ -69,21 +69,21 @@ export function decrypt(
     } catch {
       continue
     }
-    fits?.(key)
-    return version === 0 ? unpadded(plain) : ok(plain)
+    onKeyMatched?.(key)
+    return version === 0 ? unpad(plain) : ok(plain)
   }
   return err({ kind: "no-key-fits" })
 }
 
 type Algorithm = "aes-128-gcm" | "aes-192-gcm" | "aes-256-gcm"
-const algorithm = (key: Uint8Array): Algorithm => `aes-${key.length * 8}-gcm` as Algorithm
+const getAlgorithm = (key: Uint8Array): Algorithm => `aes-${key.length * 8}-gcm` as Algorithm
 
-function padded(plain: Uint8Array): Uint8Array {
+function pad(plain: Uint8Array): Uint8Array {
   const missing = BLOCK_BYTES - (plain.length % BLOCK_BYTES)
   return Buffer.concat([plain, new Uint8Array(missing).fill(missing)])
 }
 
-function unpadded(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
+function unpad(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
   const added = plain.at(-1) ?? 0
   if (added < 1 || added > BLOCK_BYTES || added > plain.length) return err({ kind: "bad-padding" })
   return ok(plain.subarray(0, plain.length - added))
@@ -92,11 +92,12 @@ function unpadded(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
 /** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
 export const deriveMetallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [
   deriveMetallbKey(secret),
-  digestKey(secret),
+  deriveDigestKey(secret),
 ]
 
 /** Derives the key of MetalLB v0.16 and later. */
-const digestKey = (secret: Uint8Array): Uint8Array => Uint8Array.from(createHash("sha256").update(secret).digest())
+const deriveDigestKey = (secret: Uint8Array): Uint8Array =>
+  Uint8Array.from(createHash("sha256").update(secret).digest())
 
 /**
  * Derives the key of MetalLB before v0.16: the secret's raw bytes followed by the SHA-256 of empty input, truncated to

@@ -51,7 +51,7 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
     countUp()
   }
   bits.put(END, width)
-  return bits.done()
+  return bits.finish()
 }
 
 /** Decompresses at most `limit` bytes, and ignores data after the end code. Never throws. */
@@ -62,7 +62,7 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
   const out = new Output(limit)
   let width = MIN_WIDTH
   let highest = END
-  let full = false
+  let isFull = false
   let previous = -1
   let pending = 0
   let pendingBits = 0
@@ -79,16 +79,16 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
     pending >>>= width
     pendingBits -= width
 
-    if (code === END) return ok(out.done())
+    if (code === END) return ok(out.finish())
     if (code === CLEAR) {
       width = MIN_WIDTH
       highest = END
-      full = false
+      isFull = false
       previous = -1
       continue
     }
     // The code about to be defined stands for the previous string and its own first byte.
-    const isNext = code === highest && !full
+    const isNext = code === highest && !isFull
     if (code > highest || (isNext && previous < 0)) return err({ kind: "lzw-bad-code", code })
 
     let from = expansion.length
@@ -113,7 +113,7 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
     else {
       // The table is full, so no entry is added until a clear code.
       highest--
-      full = true
+      isFull = true
       previous = -1
     }
   }
@@ -139,13 +139,13 @@ class BitWriter {
     }
   }
 
-  done(): Uint8Array {
+  finish(): Uint8Array {
     if (this.#pendingBits > 0) this.#push(this.#pending & 0xff)
     return this.#bytes.slice(0, this.#length)
   }
 
   #push(byte: number): void {
-    if (this.#length === this.#bytes.length) this.#bytes = grown(this.#bytes, this.#length + 1)
+    if (this.#length === this.#bytes.length) this.#bytes = growBuffer(this.#bytes, this.#length + 1)
     this.#bytes[this.#length++] = byte
   }
 }
@@ -162,18 +162,18 @@ class Output {
   append(bytes: Uint8Array): boolean {
     const length = this.#length + bytes.length
     if (length > this.#limit) return false
-    if (length > this.#bytes.length) this.#bytes = grown(this.#bytes, length)
+    if (length > this.#bytes.length) this.#bytes = growBuffer(this.#bytes, length)
     this.#bytes.set(bytes, this.#length)
     this.#length = length
     return true
   }
 
-  done(): Uint8Array {
+  finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length)
   }
 }
 
-function grown(bytes: Uint8Array, need: number): Uint8Array<ArrayBuffer> {
+function growBuffer(bytes: Uint8Array, need: number): Uint8Array<ArrayBuffer> {
   const larger = new Uint8Array(Math.max(need, 2 * bytes.length))
   larger.set(bytes)
   return larger

@@ -15,16 +15,16 @@ import {
   uint32Field,
 } from "./struct.ts"
 
-const someRaw = optionalField(bytesField, (value) => value === undefined || value.length === 0)
-const someText = optionalField(textField, (value) => value === "")
-const someU16 = optionalField(uint16Field, (value) => value === 0)
+const optionalBytes = optionalField(bytesField, (value) => value === undefined || value.length === 0)
+const optionalText = optionalField(textField, (value) => value === "")
+const optionalUint16 = optionalField(uint16Field, (value) => value === 0)
 
 const pingFields = {
   SeqNo: uint32Field,
   Node: textField,
-  SourceAddr: someRaw,
-  SourcePort: someU16,
-  SourceNode: someText,
+  SourceAddr: optionalBytes,
+  SourcePort: optionalUint16,
+  SourceNode: optionalText,
 }
 const indirectPingFields = {
   SeqNo: uint32Field,
@@ -32,9 +32,9 @@ const indirectPingFields = {
   Port: uint16Field,
   Node: textField,
   Nack: boolField,
-  SourceAddr: someRaw,
-  SourcePort: someU16,
-  SourceNode: someText,
+  SourceAddr: optionalBytes,
+  SourcePort: optionalUint16,
+  SourceNode: optionalText,
 }
 const ackFields = { SeqNo: uint32Field, Payload: bytesField }
 const nackFields = { SeqNo: uint32Field }
@@ -101,14 +101,14 @@ export type MessageError =
 type StructMessage = Exclude<PacketMessage | StreamMessage, UserMessage | PushPull>
 /** The type byte and codec of each message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
-  ping: row(memberlistMessageType.ping, defineStruct("ping", pingFields)),
-  "indirect-ping": row(memberlistMessageType.indirectPing, defineStruct("indirect ping", indirectPingFields)),
-  ack: row(memberlistMessageType.ack, defineStruct("ack", ackFields)),
-  nack: row(memberlistMessageType.nack, defineStruct("nack", nackFields)),
-  suspect: row(memberlistMessageType.suspect, defineStruct("suspect", accusationFields)),
-  dead: row(memberlistMessageType.dead, defineStruct("dead", accusationFields)),
-  alive: row(memberlistMessageType.alive, defineStruct("alive", aliveFields)),
-  error: row(memberlistMessageType.error, defineStruct("error", errorFields)),
+  ping: defineRow(memberlistMessageType.ping, defineStruct("ping", pingFields)),
+  "indirect-ping": defineRow(memberlistMessageType.indirectPing, defineStruct("indirect ping", indirectPingFields)),
+  ack: defineRow(memberlistMessageType.ack, defineStruct("ack", ackFields)),
+  nack: defineRow(memberlistMessageType.nack, defineStruct("nack", nackFields)),
+  suspect: defineRow(memberlistMessageType.suspect, defineStruct("suspect", accusationFields)),
+  dead: defineRow(memberlistMessageType.dead, defineStruct("dead", accusationFields)),
+  alive: defineRow(memberlistMessageType.alive, defineStruct("alive", aliveFields)),
+  error: defineRow(memberlistMessageType.error, defineStruct("error", errorFields)),
 }
 const pushPullHeader = defineStruct("push/pull header", pushPullHeaderFields)
 const pushPullNode = defineStruct("push/pull node", pushPullNodeFields)
@@ -118,7 +118,7 @@ interface Row<M> {
   readonly type: number
   readonly body: Struct<Omit<M, "kind">>
 }
-function row<M>(type: number, body: Struct<Omit<M, "kind">>): Row<M> {
+function defineRow<M>(type: number, body: Struct<Omit<M, "kind">>): Row<M> {
   return { type, body }
 }
 
@@ -139,7 +139,7 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
     writer.byte(memberlistMessageType.user)
     writer.bytes(message.payload)
   } else writeStruct(writer, message)
-  return writer.done()
+  return writer.finish()
 }
 
 /** Decodes a UDP message, ignoring trailing bytes as memberlist does. Never throws. */
@@ -168,7 +168,7 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
     userHeader.write(writer, { userMsgLen: message.payload.length })
     writer.bytes(message.payload)
   } else writeStruct(writer, message)
-  return writer.done()
+  return writer.finish()
 }
 
 /** The position in a partly decoded push/pull, from which decoding resumes. */
@@ -191,17 +191,17 @@ export function decodeStreamMessage(
     case undefined:
       return err({ kind: "empty" })
     case memberlistMessageType.ping:
-      return whole(reader, { kind: "ping", ...rows.ping.body.read(reader) })
+      return toResult(reader, { kind: "ping", ...rows.ping.body.read(reader) })
     case memberlistMessageType.ack:
-      return whole(reader, { kind: "ack", ...rows.ack.body.read(reader) })
+      return toResult(reader, { kind: "ack", ...rows.ack.body.read(reader) })
     case memberlistMessageType.error:
-      return whole(reader, { kind: "error", ...rows.error.body.read(reader) })
+      return toResult(reader, { kind: "error", ...rows.error.body.read(reader) })
     case memberlistMessageType.pushPull:
       return readPushPull(bytes, max, progress)
     case memberlistMessageType.user: {
       const { userMsgLen } = userHeader.read(reader)
-      if (userMsgLen > max.bytes) return err(tooLong(userMsgLen, max))
-      return whole(reader, { kind: "user", payload: reader.take(userMsgLen) })
+      if (userMsgLen > max.bytes) return err(toTooLongError(userMsgLen, max))
+      return toResult(reader, { kind: "user", payload: reader.take(userMsgLen) })
     }
     default:
       return err({ kind: "unexpected-type", type })
@@ -214,29 +214,33 @@ function readPushPull(
   progress: PushPullProgress,
 ): Result<StreamMessage, MessageError> {
   const reader = new MsgpackReader(bytes, progress.offset)
-  const header = (progress.header ??= kept(reader, progress, pushPullHeader.read(reader)))
+  const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
   if (!header) return err(reader.error ?? { kind: "empty" })
   if (header.nodes > max.nodes) return err({ kind: "too-many-nodes", actual: header.nodes })
-  if (header.userStateLen > max.bytes) return err(tooLong(header.userStateLen, max))
+  if (header.userStateLen > max.bytes) return err(toTooLongError(header.userStateLen, max))
   const { nodes } = progress
   while (nodes.length < header.nodes) {
-    const node = kept(reader, progress, pushPullNode.read(reader))
+    const node = advanceProgress(reader, progress, pushPullNode.read(reader))
     if (!node) return err(reader.error ?? { kind: "empty" })
     nodes.push(node)
   }
-  return whole(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
+  return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
 /** Advances `progress` past a value, or returns undefined if reading it failed. */
-function kept<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
+function advanceProgress<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset
   return value
 }
 
-const tooLong = (actual: number, { bytes }: StreamLimits): MessageError => ({ kind: "too-long", actual, limit: bytes })
+const toTooLongError = (actual: number, { bytes }: StreamLimits): MessageError => ({
+  kind: "too-long",
+  actual,
+  limit: bytes,
+})
 
-function whole(reader: MsgpackReader, message: StreamMessage): Result<StreamMessage, MessageError> {
+function toResult(reader: MsgpackReader, message: StreamMessage): Result<StreamMessage, MessageError> {
   return reader.error ? err(reader.error) : ok(message)
 }
 

@@ -6,7 +6,7 @@ export class MsgpackWriter {
   #view = new DataView(this.#bytes.buffer)
   #length = 0
 
-  done(): Uint8Array {
+  finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length)
   }
 

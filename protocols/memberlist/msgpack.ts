@@ -112,7 +112,7 @@ export class MsgpackReader {
     }
   }
 
-  within(field: string, max: number): number {
+  readBounded(field: string, max: number): number {
     const value = this.integer(field)
     if (value >= 0 && value <= max) return value
     return this.fail({ kind: "out-of-range", field, value }) ?? 0
@@ -130,16 +130,16 @@ export class MsgpackReader {
   raw(field: string): Uint8Array | undefined {
     const head = this.byte()
     if (head === 0xc0) return undefined
-    const items = this.#arrayLength(head)
-    if (items !== undefined) return this.#integers(field, items)
-    const length = this.#rawLength(head)
+    const items = this.#readArrayLength(head)
+    if (items !== undefined) return this.#readByteArray(field, items)
+    const length = this.#readRawLength(head)
     return length === undefined ? this.fail({ kind: "wrong-type", field, byte: head }) : this.take(length)
   }
 
   text(field: string): string {
     const head = this.byte()
     if (head === 0xc0) return ""
-    const length = this.#rawLength(head)
+    const length = this.#readRawLength(head)
     if (length === undefined) return this.fail({ kind: "wrong-type", field, byte: head }) ?? ""
     try {
       return utf8.decode(this.take(length))
@@ -149,44 +149,44 @@ export class MsgpackReader {
   }
 
   /** Reads the header of a struct: a map, an array in declaration order, or nil if all fields are zero. */
-  struct(field: string): { readonly keyed: boolean; readonly count: number } {
+  struct(field: string): { readonly isKeyed: boolean; readonly count: number } {
     const head = this.byte()
-    if (head === 0xc0) return { keyed: true, count: 0 }
-    const pairs = this.#mapLength(head)
-    const items = this.#arrayLength(head)
+    if (head === 0xc0) return { isKeyed: true, count: 0 }
+    const pairs = this.#readMapLength(head)
+    const items = this.#readArrayLength(head)
     const count = pairs ?? items
     if (count !== undefined) {
       this.#expect(pairs === undefined ? count : 2 * count)
-      return { keyed: pairs !== undefined, count }
+      return { isKeyed: pairs !== undefined, count }
     }
     this.fail({ kind: "wrong-type", field, byte: head })
-    return { keyed: true, count: 0 }
+    return { isKeyed: true, count: 0 }
   }
 
   /** Skips one value of any type, without recursion. */
   skip(): void {
     for (let open = 1; open > 0 && !this.error; open--) {
       const head = this.byte()
-      const pairs = this.#mapLength(head)
-      const items = this.#arrayLength(head)
-      const length = this.#rawLength(head)
+      const pairs = this.#readMapLength(head)
+      const items = this.#readArrayLength(head)
+      const length = this.#readRawLength(head)
       if (pairs !== undefined) open += 2 * pairs
       else if (items !== undefined) open += items
       else if (length !== undefined) this.#advance(length)
-      else this.#advance(this.#scalarLength(head))
+      else this.#advance(this.#readScalarLength(head))
       this.#expect(open - 1)
     }
   }
 
-  #integers(field: string, count: number): Uint8Array {
+  #readByteArray(field: string, count: number): Uint8Array {
     if (count > maxArrayLength) return this.fail({ kind: "out-of-range", field, value: count }) ?? new Uint8Array()
     this.#expect(count)
     const values: number[] = []
-    for (let i = 0; i < count && !this.error; i++) values.push(this.within(field, 0xff))
+    for (let i = 0; i < count && !this.error; i++) values.push(this.readBounded(field, 0xff))
     return Uint8Array.from(values)
   }
 
-  #rawLength(head: number): number | undefined {
+  #readRawLength(head: number): number | undefined {
     if (head >= 0xa0 && head <= 0xbf) return head & 0x1f
     if (head === 0xd9 || head === 0xc4) return this.unsigned(1)
     if (head === 0xda || head === 0xc5) return this.unsigned(2)
@@ -194,17 +194,17 @@ export class MsgpackReader {
     return undefined
   }
 
-  #mapLength(head: number): number | undefined {
+  #readMapLength(head: number): number | undefined {
     if (head >= 0x80 && head <= 0x8f) return head & 0x0f
     return head === 0xde ? this.unsigned(2) : head === 0xdf ? this.unsigned(4) : undefined
   }
 
-  #arrayLength(head: number): number | undefined {
+  #readArrayLength(head: number): number | undefined {
     if (head >= 0x90 && head <= 0x9f) return head & 0x0f
     return head === 0xdc ? this.unsigned(2) : head === 0xdd ? this.unsigned(4) : undefined
   }
 
-  #scalarLength(head: number): number {
+  #readScalarLength(head: number): number {
     if (head === 0xcc || head === 0xd0) return 1
     if (head === 0xcd || head === 0xd1) return 2
     if (head === 0xce || head === 0xd2 || head === 0xca) return 4

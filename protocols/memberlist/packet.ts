@@ -21,9 +21,9 @@ import {
  */
 export interface PacketEncodingOptions {
   readonly label: Uint8Array
-  readonly compress: boolean
-  readonly checksum: boolean
-  readonly sealing?: EncryptionParameters | undefined
+  readonly shouldCompress: boolean
+  readonly hasChecksum: boolean
+  readonly encryption?: EncryptionParameters | undefined
 }
 
 /** The label and keys with which received packets are checked. */
@@ -32,9 +32,9 @@ export interface PacketSecurity {
   /** The decryption keys, which are tried in order. An empty list disables encryption. */
   readonly keys: readonly Uint8Array[]
   /** Called with the key that decrypted the message. */
-  readonly fits?: (key: Uint8Array) => void
+  readonly onKeyMatched?: (key: Uint8Array) => void
   /** If true, unencrypted packets are accepted too. This allows enabling encryption in a running cluster. */
-  readonly acceptPlain?: boolean
+  readonly acceptsPlaintext?: boolean
 }
 
 export type PacketError =
@@ -50,16 +50,16 @@ export interface GossipPacket {
   readonly errors: readonly PacketError[]
 }
 
-/** Builds a datagram from an encoded message, with the layers that `wrapping` selects. */
-export function encodePacket(message: Uint8Array, wrapping: PacketEncodingOptions): Uint8Array {
+/** Builds a datagram from an encoded message, with the layers that `options` selects. */
+export function encodePacket(message: Uint8Array, options: PacketEncodingOptions): Uint8Array {
   let bytes = message
-  if (wrapping.compress) {
+  if (options.shouldCompress) {
     const compressed = encodeCompressed(message)
     if (compressed.length < message.length) bytes = compressed
   }
-  if (wrapping.checksum) bytes = encodeWithChecksum(bytes)
-  if (wrapping.sealing) bytes = encrypt(bytes, wrapping.sealing, wrapping.label)
-  return wrapping.label.length > 0 ? Buffer.concat([encodeLabel(wrapping.label), bytes]) : bytes
+  if (options.hasChecksum) bytes = encodeWithChecksum(bytes)
+  if (options.encryption) bytes = encrypt(bytes, options.encryption, options.label)
+  return options.label.length > 0 ? Buffer.concat([encodeLabel(options.label), bytes]) : bytes
 }
 
 /** Decrypts, decompresses and decodes a datagram. Never throws. */
@@ -72,9 +72,9 @@ export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Resul
 
   let plain = bytes.subarray(header.value)
   if (security.keys.length > 0) {
-    const opened = decrypt(plain, security.keys, security.label, security.fits)
+    const opened = decrypt(plain, security.keys, security.label, security.onKeyMatched)
     if (opened.ok) plain = opened.value
-    else if (!security.acceptPlain) return opened
+    else if (!security.acceptsPlaintext) return opened
   }
   const checked = decodeWithChecksum(plain)
   if (!checked.ok) return checked

@@ -30,7 +30,7 @@ export type StreamDirection = "request" | "reply"
 export interface StreamEncodingOptions {
   readonly direction: StreamDirection
   readonly label: Uint8Array
-  readonly sealing?: EncryptionParameters | undefined
+  readonly encryption?: EncryptionParameters | undefined
 }
 
 export type StreamDecodeError =
@@ -44,45 +44,45 @@ export type StreamDecodeError =
   | { readonly kind: "too-many-pieces" }
 
 /** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
-export function encodeAndCompressStream(message: StreamMessage, compress: boolean): Uint8Array {
+export function encodeAndCompressStream(message: StreamMessage, shouldCompress: boolean): Uint8Array {
   const plain = encodeStreamMessage(message)
-  return compress ? encodeCompressed(plain) : plain
+  return shouldCompress ? encodeCompressed(plain) : plain
 }
 
-/** Encrypts and labels the result of `encodeAndCompressStream`, as `wrapping` selects. */
-export function encryptAndLabelStream(packed: Uint8Array, wrapping: StreamEncodingOptions): Uint8Array {
-  const { direction, label, sealing } = wrapping
+/** Encrypts and labels the result of `encodeAndCompressStream`, as `options` selects. */
+export function encryptAndLabelStream(packed: Uint8Array, options: StreamEncodingOptions): Uint8Array {
+  const { direction, label, encryption } = options
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
-  if (!sealing) return Buffer.concat([header, packed])
-  const frame = frameHeader(getEncryptedLength(packed.length, sealing.version))
-  return Buffer.concat([header, frame, encrypt(packed, sealing, Buffer.concat([frame, label]))])
+  if (!encryption) return Buffer.concat([header, packed])
+  const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
+  return Buffer.concat([header, frame, encrypt(packed, encryption, Buffer.concat([frame, label]))])
 }
 
-function frameHeader(length: number): Uint8Array {
+function encodeFrameHeader(length: number): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.encrypt)
   writer.u32(length)
-  return writer.done()
+  return writer.finish()
 }
 
 /** Returns the error text to send before closing, or undefined to close silently. */
-export const formatErrorReply = (error: StreamDecodeError): string | undefined => answers[error.kind]
+export const formatErrorReply = (error: StreamDecodeError): string | undefined => errorReplies[error.kind]
 
-const inflating = "the stream cannot be decompressed"
-const decrypting = "the stream cannot be decrypted"
-const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
+const decompressionFailed = "the stream cannot be decompressed"
+const decryptionFailed = "the stream cannot be decrypted"
+const errorReplies: Partial<Record<StreamDecodeError["kind"], string>> = {
   "encrypted-unexpectedly": "the stream is encrypted, but this node has no encryption key",
   "not-encrypted": "the stream is not encrypted, but this node requires encryption",
   "no-key-fits": "no key of this node decrypts the stream",
-  "lzw-bad-code": inflating,
-  "lzw-truncated": inflating,
-  "inflates-too-far": inflating,
-  "inflates-to-nothing": inflating,
-  "unknown-compression": inflating,
-  "too-long": decrypting,
-  "ciphertext-too-short": decrypting,
-  "unknown-encryption-version": decrypting,
-  "bad-padding": decrypting,
+  "lzw-bad-code": decompressionFailed,
+  "lzw-truncated": decompressionFailed,
+  "inflates-too-far": decompressionFailed,
+  "inflates-to-nothing": decompressionFailed,
+  "unknown-compression": decompressionFailed,
+  "too-long": decryptionFailed,
+  "ciphertext-too-short": decryptionFailed,
+  "unknown-encryption-version": decryptionFailed,
+  "bad-padding": decryptionFailed,
 }
 
 /**
@@ -91,7 +91,7 @@ const answers: Partial<Record<StreamDecodeError["kind"], string>> = {
  */
 const maxReparseFactor = 4
 /** The bytes that may be parsed in addition to `maxReparseFactor`. */
-const freeReading = 64 << 10
+const reparseAllowanceBytes = 64 << 10
 /** The bytes allowed for the label and the encryption header of a stream. */
 const headerBytes = 1024
 
@@ -118,7 +118,7 @@ export class StreamDecoder {
   }
 
   /** True once any data has arrived. */
-  get started(): boolean {
+  get hasStarted(): boolean {
     return this.#length > 0
   }
 
@@ -136,7 +136,7 @@ export class StreamDecoder {
 
   #add(chunk: Uint8Array): { ok: false; error: StreamDecodeError } | undefined {
     const length = this.#length + chunk.length
-    if (length > this.#limits.bytes + headerBytes) return this.#tooLong(length)
+    if (length > this.#limits.bytes + headerBytes) return this.#rejectLength(length)
     if (length > this.#buffer.length) {
       const larger = new Uint8Array(Math.max(length, 2 * this.#buffer.length))
       larger.set(this.#buffer.subarray(0, this.#length))
@@ -150,17 +150,18 @@ export class StreamDecoder {
   #read(): Result<StreamMessage, StreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
     this.#parsedBytes += this.#length - this.#progress.offset
-    if (this.#parsedBytes > freeReading + maxReparseFactor * this.#length) return err({ kind: "too-many-pieces" })
+    if (this.#parsedBytes > reparseAllowanceBytes + maxReparseFactor * this.#length)
+      return err({ kind: "too-many-pieces" })
     const result = this.#decode(this.#buffer.subarray(0, this.#length))
-    return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#tooLong(this.#need) : undefined)
+    return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#rejectLength(this.#need) : undefined)
   }
 
-  #tooLong(actual: number): { ok: false; error: StreamDecodeError } {
+  #rejectLength(actual: number): { ok: false; error: StreamDecodeError } {
     return err({ kind: "too-long", actual, limit: this.#limits.bytes })
   }
 
   #decode(bytes: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
-    const { label, keys, acceptPlain } = this.#security
+    const { label, keys, acceptsPlaintext } = this.#security
     const header = this.#direction === "request" ? readLabelHeaderLength(bytes) : ok(0)
     if (!header.ok) return header
     if (header.value === undefined) return undefined
@@ -171,7 +172,7 @@ export class StreamDecoder {
     const body = bytes.subarray(header.value)
     if (body.length === 0) return undefined
     if (body[0] === memberlistMessageType.encrypt) return this.#decrypt(body, header.value)
-    if (keys.length > 0 && !acceptPlain) return err({ kind: "not-encrypted" })
+    if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
     // The decoder counts `need` from the start of the message, so add the length of the label header.
@@ -180,15 +181,15 @@ export class StreamDecoder {
   }
 
   #decrypt(body: Uint8Array, headerLength: number): Result<StreamMessage, StreamDecodeError> | undefined {
-    const { label, keys, fits } = this.#security
+    const { label, keys, onKeyMatched } = this.#security
     if (keys.length === 0) return err({ kind: "encrypted-unexpectedly" })
     if (body.length < 5) return undefined
     const length = new DataView(body.buffer, body.byteOffset).getUint32(1)
-    if (length > this.#limits.bytes) return this.#tooLong(length)
+    if (length > this.#limits.bytes) return this.#rejectLength(length)
     this.#need = headerLength + 5 + length
     if (body.length < 5 + length) return undefined
     const additional = Buffer.concat([body.subarray(0, 5), label])
-    const plain = decrypt(body.subarray(5, 5 + length), keys, additional, fits)
+    const plain = decrypt(body.subarray(5, 5 + length), keys, additional, onKeyMatched)
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 

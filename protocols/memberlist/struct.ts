@@ -7,16 +7,16 @@ interface Field<T> {
   read(reader: MsgpackReader, name: string): T
   write(writer: MsgpackWriter, value: T): void
   /** Returns true if the value is empty, so that the field is left out of the encoded map. */
-  readonly optional?: (value: T) => boolean
+  readonly isOmitted?: (value: T) => boolean
 }
 
-export const uint8Field: Field<number> = unsigned(0xff)
-export const uint16Field: Field<number> = unsigned(0xffff)
-export const uint32Field: Field<number> = unsigned(0xffff_ffff)
+export const uint8Field: Field<number> = createUnsignedField(0xff)
+export const uint16Field: Field<number> = createUnsignedField(0xffff)
+export const uint32Field: Field<number> = createUnsignedField(0xffff_ffff)
 /** A count. It is signed in Go but must not be negative, because that crashes memberlist 0.5.1. */
 export const countField: Field<number> = {
   zero: 0,
-  read: (reader, name) => reader.within(name, 0x7fff_ffff),
+  read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),
 }
 export const boolField: Field<boolean> = {
@@ -34,15 +34,15 @@ export const bytesField: Field<Uint8Array | undefined> = {
   read: (reader, name) => reader.raw(name),
   write: (writer, value) => writer.raw(value),
 }
-export const optionalField = <T>(field: Field<T>, empty: (value: T) => boolean): Field<T> => ({
+export const optionalField = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
   ...field,
-  optional: empty,
+  isOmitted,
 })
 
-function unsigned(max: number): Field<number> {
+function createUnsignedField(max: number): Field<number> {
   return {
     zero: 0,
-    read: (reader, name) => reader.within(name, max),
+    read: (reader, name) => reader.readBounded(name, max),
     write: (writer, value) => writer.unsigned(value),
   }
 }
@@ -82,9 +82,9 @@ export function defineStruct<F extends Fields>(structName: string, fields: F): S
     read(reader) {
       const body: Record<string, unknown> = {}
       for (const row of declared) body[row.key] = row.field.zero
-      const { keyed, count } = reader.struct(structName)
+      const { isKeyed, count } = reader.struct(structName)
       for (let i = 0; i < count && !reader.error; i++) {
-        const row = keyed ? byName.get(reader.text(`${structName} key`)) : declared[i]
+        const row = isKeyed ? byName.get(reader.text(`${structName} key`)) : declared[i]
         if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
@@ -92,7 +92,7 @@ export function defineStruct<F extends Fields>(structName: string, fields: F): S
     },
     write(writer, value) {
       const body = value as Readonly<Record<string, unknown>>
-      const present = sorted.filter(({ key, field }) => !field.optional?.(body[key]))
+      const present = sorted.filter(({ key, field }) => !field.isOmitted?.(body[key]))
       writer.map(present.length)
       for (const { name, key, field } of present) {
         writer.text(name)

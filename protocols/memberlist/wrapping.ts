@@ -24,7 +24,7 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   writer.byte(messages.length)
   for (const message of messages) writer.u16(message.length)
   for (const message of messages) writer.bytes(message)
-  return writer.done()
+  return writer.finish()
 }
 
 /** The complete parts of a compound message, and the number of truncated ones. */
@@ -55,7 +55,7 @@ export function encodeCompressed(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.compress)
   compressed.write(writer, { algo: LZW, buf: lzwCompress(message) })
-  return writer.done()
+  return writer.finish()
 }
 
 export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, EnvelopeError> {
@@ -74,7 +74,7 @@ export function encodeWithChecksum(message: Uint8Array): Uint8Array {
   writer.byte(memberlistMessageType.hasCrc)
   writer.u32(crc32(message))
   writer.bytes(message)
-  return writer.done()
+  return writer.finish()
 }
 
 /** Verifies and strips the checksum. Returns a message without one unchanged. */

@@ -38,9 +38,9 @@ export function decodeAdvertisementClaim(bytes: Uint8Array): Result<NeighborClai
   const ip = readIpv6Address(message.subarray(8, solicitationFixedLength))
   if (getIpFamily(ip) === "ipv4") return err({ kind: "ipv4-mapped", address: ip })
   if (ip.startsWith("ff")) return err({ kind: "multicast-target", target: ip })
-  const solicited = ((message[4] ?? 0) & 0x40) !== 0
-  if (solicited && destination[0] === 0xff) return err({ kind: "solicited-multicast" })
-  return ok({ ip, mac: option.value ?? source, gratuitous: !solicited })
+  const isSolicited = ((message[4] ?? 0) & 0x40) !== 0
+  if (isSolicited && destination[0] === 0xff) return err({ kind: "solicited-multicast" })
+  return ok({ ip, mac: option.value ?? source, gratuitous: !isSolicited })
 }
 
 /**

@@ -55,12 +55,12 @@ export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: Resp
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const refused = findDropReason(answers, target)
-  if (refused !== undefined) return { decision: "drop", reason: refused, target }
-  return { decision: "reply", target, senderIp, senderMac, frame: answerFrame(solicitation, senderMac, mac) }
+  const dropReason = findDropReason(answers, target)
+  if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
+  return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
 }
 
-function answerFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
+function buildReplyFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
   if (source === "::") return buildUnsolicitedFrame(mac, target)
   return buildAdvertisementFrame(senderMac, {
     source: target,

@@ -6,11 +6,11 @@ const block = { section: 0x0a0d0d0a, interface: 1, packet: 6 } as const
 const option = { end: 0, name: 2 } as const
 const ethernet = 1
 
-const padded = (length: number): number => (length + 3) & ~3
+const padLength = (length: number): number => (length + 3) & ~3
 
 /** Encodes a pcapng block, whose body `fill` writes. The block's length stands before and after the body. */
-function blockOf(type: number, bodyLength: number, fill: (view: DataView, bytes: Uint8Array) => void): Uint8Array {
-  const length = 12 + padded(bodyLength)
+function encodeBlock(type: number, bodyLength: number, fill: (view: DataView, bytes: Uint8Array) => void): Uint8Array {
+  const length = 12 + padLength(bodyLength)
   const bytes = new Uint8Array(length)
   const view = new DataView(bytes.buffer)
   view.setUint32(0, type, true)
@@ -22,7 +22,7 @@ function blockOf(type: number, bodyLength: number, fill: (view: DataView, bytes:
 
 /** Encodes the Section Header Block that starts a file. */
 export const encodeSectionHeader = (): Uint8Array =>
-  blockOf(block.section, 16, (view) => {
+  encodeBlock(block.section, 16, (view) => {
     view.setUint32(0, 0x1a2b3c4d, true)
     view.setUint16(4, 1, true)
     // The length of the section is not known.
@@ -32,19 +32,19 @@ export const encodeSectionHeader = (): Uint8Array =>
 /** Encodes an Interface Description Block. Interfaces are numbered from 0 in the order of their blocks. */
 export function encodeInterfaceDescription(name: string, snapLength: number): Uint8Array {
   const text = new TextEncoder().encode(name)
-  return blockOf(block.interface, 8 + 4 + padded(text.length) + 4, (view, bytes) => {
+  return encodeBlock(block.interface, 8 + 4 + padLength(text.length) + 4, (view, bytes) => {
     view.setUint16(0, ethernet, true)
     view.setUint32(4, snapLength, true)
     view.setUint16(8, option.name, true)
     view.setUint16(10, text.length, true)
     bytes.set(text, 12)
-    view.setUint16(12 + padded(text.length), option.end, true)
+    view.setUint16(12 + padLength(text.length), option.end, true)
   })
 }
 
 /** Encodes an Enhanced Packet Block. `atMs` is in Unix milliseconds, with fractions. */
 export const encodePacketBlock = (interfaceNumber: number, atMs: number, frame: Uint8Array): Uint8Array =>
-  blockOf(block.packet, 20 + frame.length, (view, bytes) => {
+  encodeBlock(block.packet, 20 + frame.length, (view, bytes) => {
     const microseconds = BigInt(Math.round(atMs * 1000))
     view.setUint32(0, interfaceNumber, true)
     view.setUint32(4, Number(microseconds >> 32n), true)

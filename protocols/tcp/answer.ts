@@ -76,7 +76,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
-    const [source, destination] = [ipAt(bytes, 8, 16), ipAt(bytes, 24, 16)]
+    const [source, destination] = [readIp(bytes, 8, 16), readIp(bytes, 24, 16)]
     return ok({ source, destination, protocol: bytes[6] ?? 0, payload: bytes.subarray(40) })
   }
   if (version !== 4) return err({ kind: "ip-version", actual: version })
@@ -84,11 +84,11 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
   const headerLength = ((bytes[0] ?? 0) & 15) * 4
   if (headerLength < 20 || headerLength > bytes.length) return err({ kind: "header-length", actual: headerLength })
   if ((((bytes[6] ?? 0) & 0x1f) | (bytes[7] ?? 0)) !== 0) return err({ kind: "fragment" })
-  const [source, destination] = [ipAt(bytes, 12, 4), ipAt(bytes, 16, 4)]
+  const [source, destination] = [readIp(bytes, 12, 4), readIp(bytes, 16, 4)]
   return ok({ source, destination, protocol: bytes[9] ?? 0, payload: bytes.subarray(headerLength) })
 }
 
-const ipAt = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
+const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
 /** The ICMP error texts that callers compare against. */
 export const icmpReasons = {

@@ -25,19 +25,24 @@ const window = 64_240
 
 /** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
 export function buildTcpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment): Uint8Array {
-  return ipFrame(to, from, segment, "tcp")
+  return buildIpFrame(to, from, segment, "tcp")
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
 export function buildEmptyUdpFrame(to: Uint8Array, from: Uint8Array, flow: TcpSegment): Uint8Array {
-  return ipFrame(to, from, flow, "udp")
+  return buildIpFrame(to, from, flow, "udp")
 }
 
-function ipFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
+function buildIpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
   const isIpv6 = getIpFamily(segment.source) === "ipv6"
   const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
   const content = (protocol === "tcp" ? encodeTcp : encodeUdp)(segment, source, destination)
-  const header = (isIpv6 ? headerIpv6 : headerIpv4)(source, destination, content.length, protocolNumbers[protocol])
+  const header = (isIpv6 ? encodeIpv6Header : encodeIpv4Header)(
+    source,
+    destination,
+    content.length,
+    protocolNumbers[protocol],
+  )
   const payload = new Uint8Array(header.length + content.length)
   payload.set(header)
   payload.set(content, header.length)
@@ -76,7 +81,7 @@ function encodeUdp(
 }
 
 /** Encodes an IPv4 header with the Don't Fragment flag (RFC 791 §3.1). */
-function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
+function encodeIpv4Header(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(20)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, 0x45)
@@ -91,7 +96,7 @@ function headerIpv4(source: Uint8Array, destination: Uint8Array, length: number,
 }
 
 /** Encodes an IPv6 header (RFC 8200 §3). */
-function headerIpv6(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
+function encodeIpv6Header(source: Uint8Array, destination: Uint8Array, length: number, protocol: number): Uint8Array {
   const bytes = new Uint8Array(40)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, 6 << 4)

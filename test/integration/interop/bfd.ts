@@ -56,7 +56,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) =
         const paths = all.flatMap((one) => {
           const found = session(one)
           if (found === undefined) return []
-          return [[one.name, { losses: found.counters.pathLosses, up: found.state === "up" }] as const]
+          return [[one.name, { losses: found.counters.pathLosses, isUp: found.state === "up" }] as const]
         })
         onPaths(Object.fromEntries(paths))
       }

@@ -55,7 +55,7 @@ live("garbage collection in a real-time thread does not starve a busy node", asy
 live("a thread that runs without blocking loses real-time priority, whatever the cause", async (t) => {
   const program = onBusyNode(t, "spin")
   const changed = await until(() => find(program, "changed")[0], 20_000)
-  t.false(changed?.change.realTime)
+  t.false(changed?.change.isRealTime)
   t.true((changed?.change.share ?? 0) > 0.1)
   t.deepEqual(
     changed?.policies.filter(({ policy }) => policy === roundRobin),

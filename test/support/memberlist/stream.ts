@@ -8,5 +8,5 @@ import {
 /** Encodes a message as it appears on a gossip stream. */
 export const encodeStream = (
   message: StreamMessage,
-  options: StreamEncodingOptions & { readonly compress: boolean },
-): Uint8Array => encryptAndLabelStream(encodeAndCompressStream(message, options.compress), options)
+  options: StreamEncodingOptions & { readonly shouldCompress: boolean },
+): Uint8Array => encryptAndLabelStream(encodeAndCompressStream(message, options.shouldCompress), options)

@@ -62,7 +62,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
       rest = frames.rest
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
-        if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reasons}`)
+        if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reason}`)
         connection.messages.push(message.value)
         if (message.value.kind === "update") {
           const { announced, withdrawn } = extractRoutes(message.value)

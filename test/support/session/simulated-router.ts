@@ -85,9 +85,9 @@ class Session {
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
         if (message.ok) this.#receive(message.value)
-        else this.#protocolErrors.push(message.error.reasons)
+        else this.#protocolErrors.push(message.error.reason)
       }
-      if (frames.error !== undefined) this.#protocolErrors.push(frames.error.reasons)
+      if (frames.error !== undefined) this.#protocolErrors.push(frames.error.reason)
     },
     closed: () => this.drop(),
   }
@@ -106,7 +106,7 @@ class Session {
       case "open":
         return this.#greet(message)
       case "update":
-        if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reasons ?? "")
+        if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reason ?? "")
         for (const { text } of extractRoutes(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }
@@ -122,7 +122,7 @@ class Session {
   #greet(open: Parameters<typeof acceptOpen>[0]): void {
     const { asn, peerAsn, identifier, holdSeconds } = this.#identity
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
-    if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reasons)
+    if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reason)
     this.#negotiated = verdict.value
     this.#send(buildOpen(asn, holdSeconds, identifier))
     this.#beat()

@@ -72,9 +72,9 @@ const messages: readonly Uint8Array[] = [
 ]
 const compound = encodeCompound(messages)
 const label = new Uint8Array()
-const plain = { label, compress: false, checksum: true }
-const security = { keys: [], label, acceptPlain: true }
-const sealed = { keys: [key], label, acceptPlain: false }
+const plain = { label, shouldCompress: false, hasChecksum: true }
+const security = { keys: [], label, acceptsPlaintext: true }
+const sealed = { keys: [key], label, acceptsPlaintext: false }
 const nodes = [
   {
     name: "charlie",
@@ -88,7 +88,7 @@ const nodes = [
 ]
 const stream = encodeStream(
   { kind: "push-pull", join: true, nodes, userState: new Uint8Array() },
-  { direction: "request", label, compress: true },
+  { direction: "request", label, shouldCompress: true },
 )
 
 export const targets: readonly Target[] = [
@@ -128,7 +128,7 @@ export const targets: readonly Target[] = [
   },
   {
     name: "gossip packets with a key",
-    good: [encodePacket(compound, { ...plain, sealing: { key, nonce } })],
+    good: [encodePacket(compound, { ...plain, encryption: { key, nonce } })],
     maxBytes: 400,
     try(bytes) {
       const decoded = decodePacket(bytes, sealed)
@@ -167,7 +167,7 @@ export const targets: readonly Target[] = [
   },
 ]
 
-const genuine = encodePacket(compound, { ...plain, sealing: { key, nonce } })
+const genuine = encodePacket(compound, { ...plain, encryption: { key, nonce } })
 const isGenuine = (bytes: Uint8Array): boolean => bytes.length === genuine.length && areBytesEqual(bytes, genuine)
 
 function shaped(result: { readonly ok: boolean; readonly error?: unknown }): string | undefined {

@@ -36,7 +36,7 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   const around = view({ nodes: new Map([["charlie", nodeFacts("charlie")]]), snapshot: result.value })
   const { decision } = decideBgp(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
-  return selectDesiredPeers({ peers: result.value.peers, labels: {}, drained: false }, "charlie").map((peer) => ({
+  return selectDesiredPeers({ peers: result.value.peers, labels: {}, isDrained: false }, "charlie").map((peer) => ({
     ...peer,
     routes: groupRoutesForPeer(peer.name, decision.routes),
   }))

@@ -8,7 +8,7 @@ import type { DesiredPeer, SessionSettings } from "../../../../actors/session/me
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 const peer: Peer = { name: "p", nodeSelectors: [], session }
 const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
-  selectDesiredPeers({ peers, labels: { rack: "a" }, drained: false }, "worker-1").map((one) => one.session)
+  selectDesiredPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
 
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
   const settings: PeerSession = { ...session, vrf: "red", passive: true }

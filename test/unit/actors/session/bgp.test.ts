@@ -641,7 +641,7 @@ for (const [title, isHelper, isDrained, expected] of [
     const speaker = startSpeaker()
     speaker.want({
       ...peer("a", fake, [route("10.0.0.1/32")], { gracefulRestart }),
-      ...(isDrained && { drained: true }),
+      ...(isDrained && { isDrained: true }),
     })
     await speaker.reached("a", "established")
     t.true(await speaker.shutDown())

@@ -11,7 +11,7 @@ const peer = ({ port }: FakePeer, prefixes: readonly string[], drained?: true): 
     name: "a",
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90 },
     routes: prefixes.map(route),
-    drained,
+    isDrained: drained,
   })
 
 /** Returns the received updates in order: `+prefix` with its communities, or `-prefix`. */

@@ -32,7 +32,7 @@ const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {})
 const from = (peer: string, ...routes: ReceivedRoute[]): PeerImports => ({
   peer,
   table: 1,
-  external: true,
+  isExternal: true,
   peerRouterId: "10.0.0.1" as Ip,
   routes,
 })
@@ -62,7 +62,7 @@ test("the best reachable route wins, equal routes use ECMP without duplicates, a
     [1, "10.1.0.0/16", "192.0.2.1"],
     [2, "10.0.0.0/8", "192.0.2.4"],
   ])
-  t.deepEqual([plan.unreachable, plan.reasons], [1, "no way to 203.0.113.9"])
+  t.deepEqual([plan.unreachable, plan.unreachableError], [1, "no way to 203.0.113.9"])
 })
 
 test("the fewest rules cover the addresses, up to the limit", (t) => {
@@ -86,7 +86,7 @@ test("the fewest rules cover the addresses, up to the limit", (t) => {
     ],
   )
   const apart = rules(...hosts(1_030, 2))
-  t.deepEqual([apart.rules.size, apart.rulesLeft], [1_024, 6])
+  t.deepEqual([apart.rules.size, apart.omittedRules], [1_024, 6])
 })
 
 test("the diff adds routes before it removes any, and skips unchanged ones", (t) => {

@@ -151,13 +151,13 @@ test("the BGP thread gets BFD states on each change and after a restart", async 
   const it = await startWithBfd()
   t.is(it.paths(), undefined)
   await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
-  const first = { far: { losses: 0, up: false }, near: { losses: 0, up: true } }
+  const first = { far: { losses: 0, isUp: false }, near: { losses: 0, isUp: true } }
   t.deepEqual(it.paths(), first)
   const sentCount = it.bgp.flat().length
   await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
   t.is(it.bgp.flat().length, sentCount)
   await it.bfdReport([report(nearId, "down", 1), report(farId, "down", 0)])
-  const lost = { ...first, near: { losses: 1, up: false } }
+  const lost = { ...first, near: { losses: 1, isUp: false } }
   t.deepEqual(it.paths(), lost)
   await it.kill("/speaker/bgp")
   t.deepEqual(it.paths(), lost)

@@ -91,12 +91,12 @@ test("nothing is sent while the broadcast queue is empty", (t) => {
 test("checksums are sent only to members with protocol 5", (t) => {
   const harness = new Harness().with("b").receive(aliveAt("b", 2)).timer("gossip")
   t.deepEqual(
-    harness.of("send").map(({ checksum }) => checksum),
+    harness.of("send").map(({ hasChecksum }) => hasChecksum),
     [true],
   )
   harness.change("b", { vsn: Uint8Array.of(1, 4, 2, 0, 0, 0) }).timer("gossip")
   t.deepEqual(
-    harness.of("send").map(({ checksum }) => checksum),
+    harness.of("send").map(({ hasChecksum }) => hasChecksum),
     [false],
   )
 })
@@ -108,18 +108,18 @@ test("leaving: it completes when the leave message reaches its retransmit limit"
   harness.timer("gossip")
   t.deepEqual(harness.of("left"), [])
   harness.timer("gossip")
-  t.deepEqual(harness.of("left"), [{ kind: "left", complete: true }])
+  t.deepEqual(harness.of("left"), [{ kind: "left", isComplete: true }])
   t.deepEqual(
     harness.put({ kind: "leave" }).of("left"),
-    [{ kind: "left", complete: true }],
+    [{ kind: "left", isComplete: true }],
     "a repeated request gets a reply too",
   )
 })
 
 test("leaving: it completes within a second, and at once without other members", (t) => {
   const harness = new Harness().with("b").put({ kind: "leave" }).after(1000).timer("leave")
-  t.deepEqual(harness.of("left"), [{ kind: "left", complete: false }])
-  t.deepEqual(new Harness().put({ kind: "leave" }).of("left"), [{ kind: "left", complete: true }])
+  t.deepEqual(harness.of("left"), [{ kind: "left", isComplete: false }])
+  t.deepEqual(new Harness().put({ kind: "leave" }).of("left"), [{ kind: "left", isComplete: true }])
 })
 
 test("leaving: the node does not refute its own leave", (t) => {
@@ -270,7 +270,11 @@ test("a name that is too long for a node is dropped, even if it fits a packet", 
     { kind: "suspect", node: "b", incarnation: 1, from: long } as const,
     { kind: "dead", node: "b", incarnation: 1, from: long } as const,
   ]) {
-    const packet = encodePacket(encodeMessage(message), { label: new Uint8Array(), compress: true, checksum: false })
+    const packet = encodePacket(encodeMessage(message), {
+      label: new Uint8Array(),
+      shouldCompress: true,
+      hasChecksum: false,
+    })
     t.true(packet.length < memberlistLimits.packetBytes)
     const decoded = decodePacket(packet, { label: new Uint8Array(), keys: [] })
     if (!decoded.ok) return t.fail(decoded.error.kind)

@@ -42,7 +42,7 @@ test("a ping to a suspect carries only the suspect message and a checksum", (t) 
       ],
     },
   ])
-  t.true(harness.of("send")[0]?.checksum)
+  t.true(harness.of("send")[0]?.hasChecksum)
 })
 
 test("an ack is matched by sequence number, ends the probe and improves the health score", (t) => {

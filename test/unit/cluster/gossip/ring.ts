@@ -158,7 +158,11 @@ export class Ring {
     const to = this.#stationAt(effect.to)
     if (!to || this.#chance() < this.loss || this.deaf(station.name, to.name) || this.parted(station.name, to.name))
       return
-    const wire = encodePacket(effect.payload, { label: new Uint8Array(), compress: true, checksum: effect.checksum })
+    const wire = encodePacket(effect.payload, {
+      label: new Uint8Array(),
+      shouldCompress: true,
+      hasChecksum: effect.hasChecksum,
+    })
     this.#at(this.#delayMs(), to, () => {
       const packet = decodePacket(wire, { label: new Uint8Array(), keys: [] })
       if (!packet.ok || packet.value.errors.length > 0) throw new Error("an own packet does not decode")

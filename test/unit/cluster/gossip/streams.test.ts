@@ -23,10 +23,10 @@ function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const streams = new GossipStreams({
     network: { openUdp: never, listenTcp: never, connectTcp: never },
     security: { keys: encrypted ? [key] : [], label },
-    compress: false,
+    shouldCompress: false,
     sourceAddress: undefined,
     peerKeys: new PeerEncryptionKeys([]),
-    sealing: () => undefined,
+    createEncryption: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,
     on: {
@@ -81,8 +81,8 @@ const encoded = (encrypted: boolean): Uint8Array =>
   encodeStream(ping, {
     direction: "request",
     label,
-    compress: true,
-    ...(encrypted ? { sealing: { key, nonce: new Uint8Array(12) } } : {}),
+    shouldCompress: true,
+    ...(encrypted ? { encryption: { key, nonce: new Uint8Array(12) } } : {}),
   })
 const encodedPing = encoded(false)
 const frameHead = (length: number): Uint8Array => {
@@ -133,10 +133,10 @@ test("streams are limited per address, and its oldest is closed first", (t) => {
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
   t.deepEqual(
     greedy.map((client) => client.isOpen()),
-    greedy.map((_, i) => i >= 100 - inboundStreamLimits.ofOneAddress),
+    greedy.map((_, i) => i >= 100 - inboundStreamLimits.streamsPerAddress),
   )
   t.true(other.isOpen())
-  t.is(errors["streams-of-one-address"], 100 - inboundStreamLimits.ofOneAddress)
+  t.is(errors["streams-of-one-address"], 100 - inboundStreamLimits.streamsPerAddress)
 })
 
 test("unread responses count against the budget", (t) => {

@@ -273,7 +273,7 @@ test("§6.8.9: Echo packets are sent while Up and while the peer accepts them, a
 test("§6.8.5: echoes that fail to return end the session, once one has returned", (t) => {
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
-  t.true(active.echo.active)
+  t.true(active.echo.isActive)
   t.deepEqual(run(active, expire("echo")).did, ["echo 2", "echo in 20"])
   const returned = run(active, { kind: "echo-received", sequence: active.echo.sequence })
   t.deepEqual(returned.did, ["echo-detect in 60"])
@@ -290,7 +290,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   const proven = run(active, { kind: "echo-received", sequence: active.echo.sequence }).session
   const on: Event = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
   const again = run(proven, { kind: "settings", settings }, on)
-  t.true(again.session.echo.active)
+  t.true(again.session.echo.isActive)
   t.deepEqual(
     again.did.filter((line) => line.startsWith("echo-detect")),
     [],
@@ -365,7 +365,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
         if (running.has("transmit") === silent) t.fail(`${JSON.stringify(session)} ${[...running].join()}`)
         if (state === "up" && (!running.has("detect") || remote === undefined)) t.fail("Up without a watch on the peer")
         if (state === "admin-down" && running.has("detect")) t.fail("a watch in AdminDown")
-        if (running.has("echo") !== session.echo.active) t.fail("echo timer")
+        if (running.has("echo") !== session.echo.isActive) t.fail("echo timer")
       }
     }),
     { numRuns: 3000 },

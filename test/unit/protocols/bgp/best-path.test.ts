@@ -18,7 +18,7 @@ const base: ReceivedRoute = {
 const by = (peer: string, route: Partial<ReceivedRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
   route: { ...base, ...route },
   peer,
-  external: true,
+  isExternal: true,
   peerRouterId: "192.0.2.9" as Ip,
   ...more,
 })
@@ -40,7 +40,7 @@ for (const [rule, candidates, want] of [
     [by("a", { med: 10 }), by("b", { med: 5, asPath: through(7) })],
     ["a", "b"],
   ],
-  ["then external", [by("a", {}, { external: false }), by("b")], ["b"]],
+  ["then external", [by("a", {}, { isExternal: false }), by("b")], ["b"]],
   [
     "equals are used together, by router id",
     [
@@ -66,7 +66,7 @@ test("the result does not depend on the order of the paths", (t) => {
       med: fc.integer({ min: 0, max: 2 }),
       origin: fc.constantFrom("igp", "egp"),
     }),
-    external: fc.boolean(),
+    isExternal: fc.boolean(),
   })
   const some = fc.uniqueArray(candidate, { selector: ({ peer }) => peer })
   fc.assert(
@@ -75,7 +75,7 @@ test("the result does not depend on the order of the paths", (t) => {
       ([all, other]) => {
         const made = (list: typeof all) =>
           selectBestPaths(
-            list.map(({ peer, route, external }) => by(peer, route as Partial<ReceivedRoute>, { external })),
+            list.map(({ peer, route, isExternal }) => by(peer, route as Partial<ReceivedRoute>, { isExternal })),
           )
         const names = (list: typeof all) => made(list).map(({ peer }) => peer)
         t.deepEqual(names(all), names(other))

@@ -79,7 +79,7 @@ for (const [name, bytes, code, subcode, data] of refused) {
       { code: decoded.error.code, subcode: decoded.error.subcode, data: toHex(decoded.error.data) },
       { code, subcode, data },
     )
-    t.true(decoded.error.reasons.length > 5)
+    t.true(decoded.error.reason.length > 5)
   })
 }
 

@@ -21,9 +21,9 @@ import { Mutations } from "./mutations.ts"
 function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
   const decoded = decode(bytes, { fourOctet })
   if (decoded.ok) return usable(decoded.value)
-  const { code, subcode, data, reasons } = decoded.error
+  const { code, subcode, data, reason } = decoded.error
   const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
-  return reasons.length > 0 && answer.length <= maxMessageLength && decode(answer, { fourOctet }).ok
+  return reason.length > 0 && answer.length <= maxMessageLength && decode(answer, { fourOctet }).ok
 }
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const

@@ -32,7 +32,7 @@ function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParam
     identifier: ip("192.0.2.1"),
     offer: ours,
   })
-  if (!verdict.ok) throw new Error(verdict.error.reasons)
+  if (!verdict.ok) throw new Error(verdict.error.reason)
   return verdict.value
 }
 

@@ -75,7 +75,7 @@ for (const [text, error] of [
 
 test("UPDATEs add, replace and withdraw routes", (t) => {
   const rib = emptyRibIn()
-  t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).changed)
+  t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
     prefix: prefix("10.0.0.0/8"),
     nextHop: "192.0.2.2" as Ip,
@@ -91,9 +91,9 @@ test("UPDATEs add, replace and withdraw routes", (t) => {
     context,
   )
   t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is ignored")
-  t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
+  t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
-  t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).changed)
+  t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
 })
 
 test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
@@ -155,7 +155,7 @@ for (const [reason, input, change] of [
       policy?: typeof everything
       context?: ImportContext
     }
-    t.false(importUpdate(rib, input, policy, around).changed)
+    t.false(importUpdate(rib, input, policy, around).hasChanged)
     t.is(rib.routes.size, 0)
     t.deepEqual(
       importRejections.filter((one) => rib.rejected[one] > 0),
@@ -167,7 +167,8 @@ test("a route that is no longer accepted is removed", (t) => {
   const rib = emptyRibIn()
   importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
   t.true(
-    importUpdate(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context).changed,
+    importUpdate(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
+      .hasChanged,
   )
   t.is(rib.routes.size, 0)
 })
@@ -185,11 +186,12 @@ test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiate
 test("at the prefix limit, new routes are dropped, existing ones can change, and withdrawals free capacity", (t) => {
   const rib = emptyRibIn()
   const policy = { ...everything, maximum: 2 }
-  t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { changed: true })
-  t.deepEqual(importUpdate(rib, update(["12.0.0.0/8"]), policy, context), { changed: false, exceeded: "ipv4" })
-  t.true(rib.surplus)
+  t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
+  t.deepEqual(importUpdate(rib, update(["12.0.0.0/8"]), policy, context), { hasChanged: false, exceeded: "ipv4" })
+  t.true(rib.isOverLimit)
   t.true(
-    importUpdate(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context).changed,
+    importUpdate(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
+      .hasChanged,
   )
   importUpdate(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
@@ -203,7 +205,7 @@ test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   const decoded = decode(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.true(importUpdate(rib, decoded.value, everything, context).changed)
+  t.true(importUpdate(rib, decoded.value, everything, context).hasChanged)
   t.is(rib.routes.size, 0)
   t.is(rib.rejected.malformed, 1)
 })

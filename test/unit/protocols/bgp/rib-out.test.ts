@@ -168,7 +168,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
           if (JSON.stringify(diff.refused) !== JSON.stringify(slow.refused)) return false
           for (const { key, prefixes } of diff.announce) for (const { text } of prefixes) sent.set(text, key)
           for (const { text } of diff.withdraw) sent.delete(text)
-          whole = diff.whole
+          whole = diff.baseline
         }
         return true
       },
@@ -193,7 +193,7 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
       const plain = ({ announce, withdraw, refused, wanted }: RibDiff) => ({ announce, withdraw, refused, wanted })
       t.deepEqual(plain(quick), plain(table))
-      t.is(quick.whole === undefined, table.whole === undefined)
+      t.is(quick.baseline === undefined, table.baseline === undefined)
     }),
     { numRuns: 500 },
   )

@@ -71,15 +71,15 @@ test("a stream is rejected with a reason if only one side uses encryption", (t) 
 test("only the side that opened a stream must send a label", (t) => {
   const label = Buffer.from("blue")
   const key = new Uint8Array(16)
-  for (const sealing of [undefined, { key, nonce: new Uint8Array(12) }]) {
+  for (const encryption of [undefined, { key, nonce: new Uint8Array(12) }]) {
     for (const direction of ["request", "reply"] as const) {
       const message = { kind: "error", error: "no" } as const
-      const wire = encodeStream(message, omitUndefined({ direction, label, compress: true, sealing }))
-      const keys = sealing ? [key] : []
+      const wire = encodeStream(message, omitUndefined({ direction, label, shouldCompress: true, encryption }))
+      const keys = encryption ? [key] : []
       t.deepEqual(readStream(wire, keys, label, direction, 1), { ok: true, value: message })
       const rejected = readStream(wire, keys, Buffer.from("green"), direction, 4096)
       if (direction === "request") t.deepEqual(rejected, { ok: false, error: { kind: "wrong-label" } })
-      else t.is(rejected?.ok, !sealing)
+      else t.is(rejected?.ok, !encryption)
     }
   }
 })

@@ -163,7 +163,7 @@ for (const { id, hex: wire, plain, smaller } of golden.compressMessages) {
     t.is(hex(encodeCompressed(bytes(plain))), wire)
     const back = decodeCompressed(bytes(wire), 1 << 20)
     t.is(back.ok ? hex(back.value) : back.error.kind, plain)
-    const packet = encodePacket(bytes(plain), { label: new Uint8Array(), compress: true, checksum: false })
+    const packet = encodePacket(bytes(plain), { label: new Uint8Array(), shouldCompress: true, hasChecksum: false })
     t.is(hex(packet), smaller ? wire : plain, "a packet is compressed only where that helps")
   })
 }
@@ -259,7 +259,7 @@ test("arbitrary bytes give a packet or an error", (t) => {
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
       for (const input of [wire, encodeCompressed(wire), encodeWithChecksum(encodeCompound([wire, wire]))]) {
-        for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptPlain: true }]) {
+        for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptsPlaintext: true }]) {
           const result = decodePacket(input, security)
           if (!result.ok && typeof result.error.kind !== "string") return false
         }
@@ -325,9 +325,14 @@ test("every message round-trips with arbitrary field values", (t) => {
       fc.array(any, { minLength: 1, maxLength: 20 }),
       fc.boolean(),
       fc.boolean(),
-      (messages, compress, checksum) => {
+      (messages, shouldCompress, hasChecksum) => {
         const key = deriveMetallbKey(Buffer.from("secret"))
-        const wrapping = { label: Buffer.from("blue"), compress, checksum, sealing: { key, nonce: new Uint8Array(12) } }
+        const wrapping = {
+          label: Buffer.from("blue"),
+          shouldCompress,
+          hasChecksum,
+          encryption: { key, nonce: new Uint8Array(12) },
+        }
         const wire = encodePacket(encodeCompound(messages.map(encodeMessage)), wrapping)
         const back = decodePacket(wire, { label: wrapping.label, keys: [key] })
         t.deepEqual(back, { ok: true, value: { messages, errors: [] } })
