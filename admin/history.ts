@@ -28,8 +28,8 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
   const responses: HistoryResponse[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
-    const some = daemons.slice(from, from + batchSize)
-    for (const answer of await Promise.all(some.map((daemon) => tryFetchHistory(daemon, query))))
+    const batch = daemons.slice(from, from + batchSize)
+    for (const answer of await Promise.all(batch.map((daemon) => tryFetchHistory(daemon, query))))
       if (typeof answer === "string") silent.push(answer)
       else responses.push(answer)
   }

@@ -1,7 +1,7 @@
 import { Command, type ErrorOptions } from "commander"
 
-const pathOf = (command: Command): string =>
-  command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name()
+const getCommandPath = (command: Command): string =>
+  command.parent ? `${getCommandPath(command.parent)} ${command.name()}` : command.name()
 
 /** A commander command with kubectl's behavior for help and errors. */
 export class TroupeCommand extends Command {
@@ -10,12 +10,12 @@ export class TroupeCommand extends Command {
   }
 
   /** Returns the line that follows an error, such as `See 'troupe status bgp --help'.` */
-  helpHint(): string {
-    return `See '${pathOf(this)} --help'.`
+  formatHelpHint(): string {
+    return `See '${getCommandPath(this)} --help'.`
   }
 
   override error(message: string, options?: ErrorOptions): never {
-    return super.error(`${message}\n${this.helpHint()}`, options)
+    return super.error(`${message}\n${this.formatHelpHint()}`, options)
   }
 
   /** Prints the help with exit code 0, also if a group is called without a subcommand. */

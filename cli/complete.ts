@@ -26,26 +26,26 @@ const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
 /** Returns the candidates for the last word. An empty list lets the shell offer files. */
 export async function listCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const last = words.at(-1) ?? ""
-  return (await candidates(parseLine(program, words.slice(0, -1)), last)).filter((one) => one.startsWith(last))
+  return (await listCandidates(parseLine(program, words.slice(0, -1)), last)).filter((word) => word.startsWith(last))
 }
 
-async function candidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
-  const live = async (kind: CompletionNameKind | undefined) =>
+async function listCandidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
+  const fetchNames = async (kind: CompletionNameKind | undefined) =>
     kind === undefined ? [] : (await import("./live-names.ts")).fetchCompletionNames(kind, values)
-  if (pending !== undefined) return pending.argChoices ?? live(optionKinds[pending.attributeName()])
+  if (pending !== undefined) return pending.argChoices ?? fetchNames(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))
-    return [...optionsOf(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
+    return [...listOptions(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]
   const types = argumentTypes[command.name()] ?? []
-  const typeOf = (word: string) => types.find((type) => type === parseResourceType(word))
-  if (operands.length > 0) return live(typeOf(operands.join(" ")))
+  const findType = (word: string) => types.find((type) => type === parseResourceType(word))
+  if (operands.length > 0) return fetchNames(findType(operands.join(" ")))
   const [prefix = ""] = last.split("/")
-  if (last.includes("/") && typeOf(prefix) !== undefined)
-    return (await live(typeOf(prefix))).map((name) => `${prefix}/${name}`)
+  if (last.includes("/") && findType(prefix) !== undefined)
+    return (await fetchNames(findType(prefix))).map((name) => `${prefix}/${name}`)
   if (command.name() === "get") return types.map((type) => resourceTypeNames[type][0])
   return [
-    ...subcommandsOf(command).map((one) => one.name()),
+    ...listSubcommands(command).map((subcommand) => subcommand.name()),
     ...(types.length > 1 ? types : []),
-    ...(await live(types[0])),
+    ...(await fetchNames(types[0])),
   ]
 }
 
@@ -61,18 +61,18 @@ interface Line {
 function parseLine(program: Command, words: readonly string[]): Line {
   const line: Line = { command: program, pending: undefined, values: {}, operands: [] }
   // Bash passes the = of --flag=value as a separate word.
-  for (const word of normalizeArguments(words.filter((one) => one !== "=")).flatMap(
-    (one) => /^(--[^=]+)=(.*)$/.exec(one)?.slice(1) ?? one,
+  for (const word of normalizeArguments(words.filter((text) => text !== "=")).flatMap(
+    (text) => /^(--[^=]+)=(.*)$/.exec(text)?.slice(1) ?? text,
   )) {
     if (line.pending !== undefined) {
       line.values[line.pending.attributeName()] = word
       line.pending = undefined
     } else if (word.startsWith("-")) {
-      line.pending = optionsOf(line.command).find(
+      line.pending = listOptions(line.command).find(
         ({ long, short, required }) => required && (long === word || short === word),
       )
     } else {
-      const subcommand = subcommandsOf(line.command).find((one) => one.name() === word)
+      const subcommand = listSubcommands(line.command).find((child) => child.name() === word)
       if (subcommand === undefined) line.operands.push(word)
       else line.command = subcommand
     }
@@ -80,11 +80,11 @@ function parseLine(program: Command, words: readonly string[]): Line {
   return line
 }
 
-const subcommandsOf = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command)
+const listSubcommands = (command: Command): readonly Command[] => command.createHelp().visibleCommands(command)
 
 /** Returns the options that a command accepts, including those of its parent commands. */
-const optionsOf = (command: Command): readonly Option[] => [
+const listOptions = (command: Command): readonly Option[] => [
   ...new Map(
-    [...(command.parent ? optionsOf(command.parent) : []), ...command.options].map((one) => [one.long, one]),
+    [...(command.parent ? listOptions(command.parent) : []), ...command.options].map((option) => [option.long, option]),
   ).values(),
 ]

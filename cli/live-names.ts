@@ -25,7 +25,7 @@ export async function fetchCompletionNames(
 
 async function readNames(kind: CompletionNameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
   if (kind === "lab") return listRunningLabs()
-  if (kind === "context") return contextNames(options)
+  if (kind === "context") return listContextNames(options)
   return withCluster(options, async (cluster) => {
     if (kind === "service") {
       const current = options.namespace ?? cluster.namespace ?? "default"
@@ -45,7 +45,7 @@ async function readNames(kind: CompletionNameKind, options: ClusterOptions & Ser
   })
 }
 
-function contextNames({ kubeconfig }: ClusterOptions): readonly string[] {
+function listContextNames({ kubeconfig }: ClusterOptions): readonly string[] {
   const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (files === undefined || files === "pod") return []
   return files

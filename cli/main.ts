@@ -41,6 +41,6 @@ try {
   printError(`troupe: ${error.message}`)
   // A message that begins with a flag is about the value of that flag.
   if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
-    printError(running.helpHint())
+    printError(running.formatHelpHint())
   process.exitCode = exitCode.unknown
 }

@@ -10,25 +10,26 @@ const supported = new Set(
 /** Warns of annotations that are meant for the load balancer and have no effect, and of annotations that were set as labels. */
 export function findAnnotationWarnings({ annotations, labels }: ServiceFacts): readonly string[] {
   const misspelt = Object.keys(annotations).filter(
-    (key) => !supported.has(key) && (names.includes(key) || similarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
+    (key) =>
+      !supported.has(key) && (names.includes(key) || measureSimilarity(key.split(/[./]/)[0] ?? "", "metallb") > 0.6),
   )
   const misplaced = Object.keys(labels).filter((key) => supported.has(key) && annotations[key] === undefined)
   return [
     ...misspelt
       .slice(0, 5)
-      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestionFor(key)}`),
+      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
     ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
   ]
 }
 
-function suggestionFor(key: string): string {
+function suggestAnnotation(key: string): string {
   const name = key.slice(key.indexOf("/") + 1)
-  const [nearest = ""] = names.toSorted((a, b) => similarity(b, name) - similarity(a, name))
-  return similarity(nearest, name) < 0.3 ? "" : `. Did you mean "metallb.io/${nearest}"?`
+  const [nearest = ""] = names.toSorted((a, b) => measureSimilarity(b, name) - measureSimilarity(a, name))
+  return measureSimilarity(nearest, name) < 0.3 ? "" : `. Did you mean "metallb.io/${nearest}"?`
 }
 
 /** Returns the Jaccard index of the letter pairs of two words, from 0 to 1. */
-function similarity(a: string, b: string): number {
-  const pairsOf = (word: string) => new Set(Array.from(word.slice(1), (_, i) => word.slice(i, i + 2).toLowerCase()))
-  return pairsOf(a).intersection(pairsOf(b)).size / pairsOf(a).union(pairsOf(b)).size
+function measureSimilarity(a: string, b: string): number {
+  const listPairs = (word: string) => new Set(Array.from(word.slice(1), (_, i) => word.slice(i, i + 2).toLowerCase()))
+  return listPairs(a).intersection(listPairs(b)).size / listPairs(a).union(listPairs(b)).size
 }

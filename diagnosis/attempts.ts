@@ -6,9 +6,9 @@ const maxAttempts = 3
 export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
   const [last, previous] = [attempts.at(-1), attempts.at(-2)]
   if (last?.state === "works" || last?.state === "unmanaged" || attempts.length >= maxAttempts) return true
-  const outcomeOf = (attempt: Diagnosis | undefined) =>
+  const formatOutcome = (attempt: Diagnosis | undefined) =>
     `${attempt?.state} ${attempt?.steps.map(({ result }) => result).join()}`
-  return outcomeOf(last) === outcomeOf(previous)
+  return formatOutcome(last) === formatOutcome(previous)
 }
 
 /**

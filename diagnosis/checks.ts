@@ -8,10 +8,12 @@ function getProbeResult<Name extends ProbeName>(
   node: string,
   probeName: Name,
 ): ProbeResult<ObservationByProbe[Name]> {
-  const missing = (message: string) => ({ error: { reason: "failed", message } }) as const
-  if (network.kind === "skipped") return missing(network.reasons)
-  const observed = network.observations.find((one) => one.node === node && one.answers[probeName] !== undefined)
-  return observed?.answers[probeName] ?? missing("no result was received")
+  const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
+  if (network.kind === "skipped") return toFailure(network.reason)
+  const observed = network.observations.find(
+    (result) => result.node === node && result.answers[probeName] !== undefined,
+  )
+  return observed?.answers[probeName] ?? toFailure("no result was received")
 }
 
 /** Returns what a node observed, or undefined if it could not run the probe. */
@@ -31,21 +33,21 @@ export function isProbeInapplicable(input: DiagnosisInput, node: string, probeNa
 }
 
 /** Builds a check that passed. `message` states the observation. */
-export const passedCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const buildPassedCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "passed",
   message,
 })
 
 /** Builds a check that could not be completed. `message` states why. */
-export const unknownCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const buildUnknownCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
   ...subject,
   result: "unknown",
   message,
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const failedCheck = (subject: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
+export const buildFailedCheck = (subject: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
   ...subject,
   result: "failed",
   message: finding.measured,
@@ -53,13 +55,13 @@ export const failedCheck = (subject: CheckSubject, finding: DiagnosisFinding): S
 })
 
 /** Builds a check that no probe from inside the cluster can decide. `description` is a noun phrase for the summary line. */
-export const untestableCheck = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
-  ...unknownCheck(subject, message),
+export const buildUntestableCheck = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
+  ...buildUnknownCheck(subject, message),
   untestable: description,
 })
 
 /** Builds the check for a probe of `node` that has no result for the subject. */
-export function notProbedCheck(
+export function buildUnprobedCheck(
   input: DiagnosisInput,
   node: string,
   probeName: ProbeName,
@@ -67,5 +69,5 @@ export function notProbedCheck(
 ): ServiceCheck {
   const answer = getProbeResult(input, node, probeName)
   const reason = "observation" in answer ? "the result is incomplete" : answer.error.message
-  return unknownCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
+  return buildUnknownCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

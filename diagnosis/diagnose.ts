@@ -13,7 +13,7 @@ import { formatSummaryLine } from "./summary-line.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
-import { isProbeInapplicable, getObservation, unknownCheck } from "./checks.ts"
+import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
 import { checkAddress } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
@@ -34,20 +34,20 @@ import {
 
 type StepCheck = ServiceCheck & { readonly step: StepName }
 
-const nothing = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
+const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
 /** Checks one Service and finds the cause of the first failure. No text of the result contains a line break. */
 export function diagnose(input: DiagnosisInput): Diagnosis {
   const { service, allocation, network } = input
-  const unmanaged = (field: string, value: string): Diagnosis => ({
-    ...nothing,
+  const reportUnmanaged = (field: string, value: string): Diagnosis => ({
+    ...emptyFields,
     service: service.key,
     state: "unmanaged",
     line: `${service.key} is not managed by Troupe: its ${field} is ${value}`,
   })
-  if (service.type !== "LoadBalancer") return unmanaged("type", service.type)
+  if (service.type !== "LoadBalancer") return reportUnmanaged("type", service.type)
   if (allocation.kind === "other-class")
-    return unmanaged(
+    return reportUnmanaged(
       "loadBalancerClass",
       allocation.serviceClass === "" ? "not set" : quoteText(allocation.serviceClass),
     )
@@ -56,10 +56,10 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   const checks = runChecks(input, plan).map((check) => ({ ...check, message: toSingleLine(check.message) }))
   const summary = summarizeChecks(checks)
   const common = {
-    ...nothing,
+    ...emptyFields,
     service: service.key,
     state: summary.state,
-    steps: stepNames.map((step) => stepOf(step, checks)),
+    steps: stepNames.map((step) => summarizeStep(step, checks)),
     checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
     warnings: collectWarnings(input).map(toSingleLine),
   }
@@ -67,19 +67,20 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
     const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
-    return { ...common, ...causeOf(service.key, finding, isComplete) }
+    return { ...common, ...toCauseFields(service.key, finding, isComplete) }
   }
   return omitUndefined({
     ...common,
-    line: summaryLine(input, plan, checks, summary, common.warnings.length),
-    skippedReason: network.kind === "skipped" ? network.reasons : undefined,
+    line: formatOutcomeLine(input, plan, checks, summary, common.warnings.length),
+    skippedReason: network.kind === "skipped" ? network.reason : undefined,
   })
 }
 
 /** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
 function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
-  const add = (step: StepName, more: readonly ServiceCheck[]) => checks.push(...more.map((one) => ({ step, ...one })))
+  const add = (step: StepName, more: readonly ServiceCheck[]) =>
+    checks.push(...more.map((check) => ({ step, ...check })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
   add("address", checkAddress(input))
   if (hasFailed()) return checks
@@ -88,7 +89,7 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
     add("found", checkSpeakerReports(input))
-    const skipped = unknownCheck({}, `the network was not probed (${input.network.reasons})`)
+    const skipped = buildUnknownCheck({}, `the network was not probed (${input.network.reason})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
@@ -99,7 +100,7 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   if (isFound) add("ingress", checkIngress(input, plan))
   add(
     "announced",
-    input.missingHistories.map((name) => unknownCheck({}, `the history of ${name} could not be read`)),
+    input.missingHistories.map((name) => buildUnknownCheck({}, `the history of ${name} could not be read`)),
   )
   return checks
 }
@@ -114,31 +115,31 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
  * Converts a finding to the cause fields of a diagnosis. The cause is certain only if all checks were completed,
  * because a missing result may hide the real one.
  */
-function causeOf(service: string, finding: DiagnosisFinding, isComplete: boolean) {
+function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
-  const sanitized = ({ text, run }: Advice): Advice =>
+  const sanitize = ({ text, run }: Advice): Advice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
     line: toSingleLine(formatSummaryLine(service, finding)),
     cause,
-    reason: toSingleLine(finding.reasons),
+    reason: toSingleLine(finding.reason),
     certainty: isComplete ? certainty : "probable",
     evidence: [...evidence, ...caveat].map(toSingleLine),
-    candidates: candidates.map(sanitized),
-    fix: fix.map(sanitized),
-    commands: commands.map(sanitized),
+    candidates: candidates.map(sanitize),
+    fix: fix.map(sanitize),
+    commands: commands.map(sanitize),
   } as const
 }
 
 const maxMessages = 4
 
-function stepOf(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
+function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
   const { state, failed, unknown } = summarizeChecks(checks)
   const messages =
-    [failed, unknown].find((some) => some.length > 0) ?? deduplicate(checks.map(({ message }) => message))
+    [failed, unknown].find((list) => list.length > 0) ?? deduplicate(checks.map(({ message }) => message))
   const more = messages.length > maxMessages ? [`${messages.length - maxMessages} more`] : []
   const result = checks.every((check) => check.result === "not-applicable")
     ? "not-applicable"
@@ -146,7 +147,7 @@ function stepOf(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
   return { step, result, text: [...messages.slice(0, maxMessages), ...more].join("; ") }
 }
 
-function summaryLine(
+function formatOutcomeLine(
   input: DiagnosisInput,
   { announcers }: ProbePlan,
   checks: readonly StepCheck[],
@@ -158,7 +159,8 @@ function summaryLine(
   const announces = `${formatList(announcers)} ${selectSingularOrPlural(announcers, "announces", "announce")} ${formatList(listServiceAddresses(input))}`
   const open = ports.filter(({ protocol, port }) =>
     checks.some(
-      (one) => one.step === "ingress" && one.result === "passed" && one.protocol === protocol && one.port === port,
+      (check) =>
+        check.step === "ingress" && check.result === "passed" && check.protocol === protocol && check.port === port,
     ),
   )
   const accepts =

@@ -70,7 +70,7 @@ export interface DiagnosisFinding
   /** The effect on clients, worded to follow the Service's name: `does not answer at 192.0.2.200`. */
   readonly effect: string
   /** The cause as one clause. It states only what the evidence shows, or says "probably". */
-  readonly reasons: string
+  readonly reason: string
   /** The observation that failed the check. */
   readonly measured: string
 }

@@ -2,7 +2,7 @@ import { formatElapsed } from "../common/elapsed.ts"
 import { quoteText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
 import type { Disruption, DiagnosisInput } from "./input.ts"
-import { failedCheck } from "./checks.ts"
+import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
 /** How far back disruptions count. */
@@ -10,7 +10,7 @@ export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
 /** Extra time to wait for the next disruption before a series counts as ended. Competing controllers write irregularly. */
-const graceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
+const getGraceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
 /** Disruptions of one kind, source and reason. */
 interface Series extends Disruption {
@@ -19,25 +19,25 @@ interface Series extends Disruption {
   readonly isOngoing: boolean
 }
 
-function seriesOf({ disruptions }: DiagnosisInput): readonly Series[] {
+function groupIntoSeries({ disruptions }: DiagnosisInput): readonly Series[] {
   const recent = disruptions.filter(({ agoMs }) => agoMs < flappingWindowMs).toSorted((a, b) => a.agoMs - b.agoMs)
   return [...Map.groupBy(recent, ({ kind, by, reason }) => `${kind} ${by} ${reason}`).values()].flatMap((all) => {
     const [last, earlier] = [all[0], all[minRepeats - 1]]
     if (last === undefined) return []
     const isOngoing =
-      earlier !== undefined && last.agoMs < Math.min(earlier.agoMs - last.agoMs + graceMs(last.kind), 60_000)
+      earlier !== undefined && last.agoMs < Math.min(earlier.agoMs - last.agoMs + getGraceMs(last.kind), 60_000)
     return { ...last, count: all.length, isOngoing }
   })
 }
 
-const programOf = (manager: string): string =>
+const describeFieldManager = (manager: string): string =>
   manager === "" ? "another program" : `another program (${quoteText(manager)})`
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
     count === 1 ? `${formatElapsed(agoMs)} ago` : `${pluralize(count, "time")}, last ${formatElapsed(agoMs)} ago`
   const description = {
-    overwritten: `${programOf(by)} overwrote the address`,
+    overwritten: `${describeFieldManager(by)} overwrote the address`,
     withdrawn: `${by} stopped announcing the address`,
     moved: `the address moved away from ${by}`,
     "session-lost": `${by} lost a BGP session`,
@@ -48,7 +48,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 /** Finds another controller that keeps writing `status.loadBalancer`. */
 export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
-  const series = seriesOf(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
+  const series = groupIntoSeries(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =
     series?.by ??
     (pool === undefined && listServiceAddresses(input).length > 0 ? service.foreignStatusWriter : undefined)
@@ -56,7 +56,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
   return {
     cause: "other-load-balancer",
     effect: "has no stable address",
-    reasons: `${programOf(manager)} also writes status.loadBalancer`,
+    reason: `${describeFieldManager(manager)} also writes status.loadBalancer`,
     measured: series === undefined ? `${formatList(listServiceAddresses(input))} is in no pool` : describe(series),
     fix: [
       { text: "Disable the other load balancer. For k3s, start the servers with --disable=servicelb" },
@@ -70,16 +70,16 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
 
 /** Fails while the announcement keeps being withdrawn or moved, even if it is in place at this moment. */
 export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
-  seriesOf(input)
+  groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>
-      failedCheck(
+      buildFailedCheck(
         { node: series.by },
         {
           cause: "announcement-flaps",
           certainty: "probable",
           effect: `is unstable at ${formatList(listServiceAddresses(input))}`,
-          reasons: "the announcement is flapping",
+          reason: "the announcement is flapping",
           measured: describe(series),
           candidates: [
             {
@@ -99,7 +99,7 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
 
 /** Describes the recent disruptions that do not fail a check. A single fail-over is normal operation. */
 export const listDisruptionWarnings = (input: DiagnosisInput): readonly string[] =>
-  seriesOf(input)
+  groupIntoSeries(input)
     .filter(({ kind, count, isOngoing }) => kind === "session-lost" || (!isOngoing && (kind !== "moved" || count > 1)))
     .slice(0, 3)
     .map(describe)

@@ -37,7 +37,7 @@ export interface DiagnosisInput {
   /** For each node, the other speakers that its speaker does not see alive in gossip. */
   readonly lostMembers: ReadonlyMap<string, readonly string[]>
   /** Pairs of nodes whose speakers both respond, although one has lost the other in gossip. */
-  readonly gossipCuts: readonly (readonly [string, string])[]
+  readonly gossipPartitions: readonly (readonly [string, string])[]
   /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>
   readonly disruptions: readonly Disruption[]
@@ -88,4 +88,4 @@ export interface Disruption {
 export type NetworkEvidence =
   | { readonly kind: "probed"; readonly observations: readonly Observations[] }
   /** Nothing was probed, and `reason` says why. */
-  | { readonly kind: "skipped"; readonly reasons: string }
+  | { readonly kind: "skipped"; readonly reason: string }

@@ -7,12 +7,12 @@ export function findMisplacedResource(
   kinds: readonly string[],
   name?: string,
 ): CauseExplanation | undefined {
-  const found = misplaced.find((one) => kinds.includes(one.kind) && one.name === (name ?? one.name))
+  const found = misplaced.find((resource) => kinds.includes(resource.kind) && resource.name === (name ?? resource.name))
   return (
     found && {
       cause: "resource-in-wrong-namespace",
       certainty: name === undefined ? "probable" : "certain",
-      reasons: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${installNamespace}`,
+      reason: `${found.kind} ${found.name} is in namespace ${found.namespace}, but Troupe reads only namespace ${installNamespace}`,
       fix: [{ text: `Create the ${found.kind} in namespace ${installNamespace}` }],
     }
   )

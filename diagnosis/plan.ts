@@ -30,7 +30,7 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
     probeNames.set(node, deduplicate([...(probeNames.get(node) ?? []), ...more]))
 
   const down = sessions.filter(({ state }) => state !== "established")
-  const isUp = (node: string, peer: string) => !down.some((one) => one.node === node && one.peer === peer)
+  const isUp = (node: string, peer: string) => !down.some((session) => session.node === node && session.peer === peer)
   const routed = deduplicate(
     announced.bgp.flatMap(({ node, peers }) => (peers.some((peer) => isUp(node, peer)) ? node : [])),
   )
@@ -45,7 +45,7 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
   if (routed.length === 0) for (const { node } of announced.bgp.slice(0, 1)) add(node, "sessions")
 
   const leader = announced.layer2?.node
-  const resolvers = leader === undefined ? routed.slice(0, 1) : resolversFor(input, leader, speakers)
+  const resolvers = leader === undefined ? routed.slice(0, 1) : selectResolvers(input, leader, speakers)
   for (const node of resolvers) add(node, "answerers", "interfaces")
   if (leader !== undefined) {
     add(leader, "clients")
@@ -65,7 +65,7 @@ export function planProbes(input: DiagnosisInput): ProbePlan {
  * Selects the nodes that send ARP and NDP requests. It prefers nodes that could announce the address, because they are
  * on its segment. Their order differs by address, which spreads the load.
  */
-function resolversFor(
+function selectResolvers(
   { announced, pool }: DiagnosisInput,
   leader: string,
   speakers: readonly string[],

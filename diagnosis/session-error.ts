@@ -3,11 +3,11 @@ import type { DiagnosisCause } from "./diagnosis.ts"
 import type { FailureSummary } from "./summary-line.ts"
 import { describeUnreachableAddresses } from "./text.ts"
 
-/** The cause of a failed BGP session. `reasons` is a clause such as "because the hold timer expired", or empty if unknown. */
+/** The cause of a failed BGP session. `reason` is a clause such as "because the hold timer expired", or empty if unknown. */
 export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
   readonly cause: Known
   readonly certainty?: "probable"
-  readonly reasons: string
+  readonly reason: string
 }
 
 /** The causes that a session's last error can show, without a test connection. */
@@ -33,17 +33,17 @@ interface FailedSession {
 /** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
 export const summarizeMissingSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
   effect: describeUnreachableAddresses(addresses),
-  reasons: describeMissingSession(session, classifyNotification(session) ?? classifyLastAttempt(session)),
+  reason: describeMissingSession(session, classifyNotification(session) ?? classifyLastAttempt(session)),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
 export const describeMissingSession = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
-  { reasons }: SessionCause,
+  { reason }: SessionCause,
 ): string =>
-  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reasons === "" ? "" : `, ${reasons}`}`
+  `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reason === "" ? "" : `, ${reason}`}`
 
-const nameOf = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
+const getSubcodeName = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
 
 /**
  * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
@@ -53,21 +53,21 @@ export function classifyNotification({
   lastError = "",
 }: Pick<FailedSession, "lastError">): SessionCause<SessionErrorCause> | undefined {
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
-    subcodes.some((subcode) => lastError.includes(nameOf(code, subcode)))
+    subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
   const { open, cease, holdTimer } = errorCode
   if (hasSubcode(open, openSubcode.badPeerAs))
-    return { cause: "bgp-wrong-as", reasons: "because the AS numbers do not match" }
+    return { cause: "bgp-wrong-as", reason: "because the AS numbers do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
-    return { cause: "bgp-shut-down-by-router", reasons: "because the router has shut it down" }
+    return { cause: "bgp-shut-down-by-router", reason: "because the router has shut it down" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", reasons: "because the router rejects this neighbor" }
+    return { cause: "bgp-refused-by-router", reason: "because the router rejects this neighbor" }
   if (
     hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
     hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
   )
-    return { cause: "bgp-not-agreed", reasons: "because an OPEN message was rejected" }
+    return { cause: "bgp-not-agreed", reason: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
-    return { cause: "bgp-hold-timer", reasons: "because the hold timer expired" }
+    return { cause: "bgp-hold-timer", reason: "because the hold timer expired" }
   return undefined
 }
 
@@ -77,12 +77,12 @@ export function classifyLastAttempt({
   lastError = "",
 }: Pick<FailedSession, "port" | "lastError">): SessionCause<SessionErrorCause> {
   if (/refused/i.test(lastError))
-    return { cause: "bgp-port-closed", reasons: `because connections to port ${port} are refused` }
+    return { cause: "bgp-port-closed", reason: `because connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))
     return {
       cause: "bgp-refused-by-router",
       certainty: "probable",
-      reasons: "because the router closes the connection",
+      reason: "because the router closes the connection",
     }
-  return { cause: "bgp-session-down", certainty: "probable", reasons: "" }
+  return { cause: "bgp-session-down", certainty: "probable", reason: "" }
 }

@@ -3,30 +3,30 @@
 /** The two parts of a summary line: the effect on clients, and its cause. */
 export interface FailureSummary {
   readonly effect: string
-  readonly reasons: string
+  readonly reason: string
 }
 
 /** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
 export const summarizeLostReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
+  reason: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
 export const summarizeLostRequests = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
+  reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
 export const summarizeSilentLeader = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
-  reasons: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
+  reason: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
 })
 
 /** Returns the protocol that resolves the address: ARP for IPv4, NDP for IPv6. */
 export const getNeighborProtocol = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */
-export const formatSummaryLine = (service: string, { effect, reasons }: FailureSummary): string =>
-  `${service} ${effect}: ${reasons}`
+export const formatSummaryLine = (service: string, { effect, reason }: FailureSummary): string =>
+  `${service} ${effect}: ${reason}`

@@ -35,10 +35,10 @@ const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCo
  * requires that every applicable check passed, and that there is at least one.
  */
 export function summarizeChecks(checks: readonly CheckOutcome[]): CheckSummary {
-  const messagesOf = (some: readonly CheckOutcome[]) => [...new Set(some.map(({ message }) => message))]
+  const listMessages = (outcomes: readonly CheckOutcome[]) => [...new Set(outcomes.map(({ message }) => message))]
   const open = checks.filter(({ result }) => result === "unknown")
-  const failed = messagesOf(checks.filter(({ result }) => result === "failed"))
-  const unknown = messagesOf(open.filter(({ untestable }) => untestable === undefined))
+  const failed = listMessages(checks.filter(({ result }) => result === "failed"))
+  const unknown = listMessages(open.filter(({ untestable }) => untestable === undefined))
   const untestable = [...new Set(open.flatMap((check) => check.untestable ?? []))]
   const hasPassed = checks.some(({ result }) => result === "passed")
   const state = failed.length > 0 ? "broken" : unknown.length > 0 || !hasPassed ? "unknown" : "works"

@@ -26,12 +26,12 @@ export function usesProtocol(
 }
 
 /** Formats a count with its noun: `1 node`, `2 nodes`. */
-export const pluralize = (count: number, one: string, many = `${one}s`): string =>
-  `${count} ${count === 1 ? one : many}`
+export const pluralize = (count: number, singular: string, plural = `${singular}s`): string =>
+  `${count} ${count === 1 ? singular : plural}`
 
 /** Selects the singular or plural form for a list. */
-export const selectSingularOrPlural = (names: readonly unknown[], one: string, many: string): string =>
-  names.length === 1 ? one : many
+export const selectSingularOrPlural = (names: readonly unknown[], singular: string, plural: string): string =>
+  names.length === 1 ? singular : plural
 
 /** Formats ports as `TCP ports 80 and 443 and UDP port 53`. */
 export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =>

@@ -8,15 +8,15 @@ import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } f
 export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
   ...findAnnotationWarnings(input.service),
   ...listDisruptionWarnings(input),
-  ...nodeAddressWarnings(input),
-  ...unusedBgpWarnings(input),
-  ...sessionWarnings(input),
-  ...clusterWarnings(input),
+  ...listNodeAddressWarnings(input),
+  ...listUnusedBgpWarnings(input),
+  ...listSessionWarnings(input),
+  ...listClusterWarnings(input),
 ]
 
-function clusterWarnings({
+function listClusterWarnings({
   configurationErrors,
-  gossipCuts,
+  gossipPartitions,
   silentSpeakers,
   speakers,
   controller,
@@ -26,7 +26,7 @@ function clusterWarnings({
   const more = others.length === 0 ? "" : `, and ${pluralize(others.length, "more error")}`
   if (first !== undefined)
     warnings.push(`the configuration is invalid (${first}${more}). The last valid configuration stays active`)
-  if (gossipCuts.length > 0) warnings.push(describeGossipPartitions(gossipCuts))
+  if (gossipPartitions.length > 0) warnings.push(describeGossipPartitions(gossipPartitions))
   const silent = [...silentSpeakers.keys()]
   if (silent.length > 0 && silent.length < speakers.length)
     warnings.push(
@@ -37,10 +37,10 @@ function clusterWarnings({
 }
 
 /** Formats the warning about pairs of running speakers that cannot reach each other by gossip. */
-export const describeGossipPartitions = (cuts: DiagnosisInput["gossipCuts"]): string =>
-  `running speakers cannot reach each other by gossip (${formatList(cuts.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
+export const describeGossipPartitions = (partitions: DiagnosisInput["gossipPartitions"]): string =>
+  `running speakers cannot reach each other by gossip (${formatList(partitions.map((pair) => pair.join(" to ")))}). Check TCP and UDP port 7946 and the gossip key`
 
-function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
+function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
   // If all sessions are down, a failed check already reports it.
   if (down.length === sessions.length) return []
@@ -50,16 +50,16 @@ function sessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   )
 }
 
-function nodeAddressWarnings(input: DiagnosisInput): readonly string[] {
+function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
   const leader = input.nodes.get(input.announced.layer2?.node ?? "")
   const own = leader?.internalIPs.filter((ip) => listServiceAddresses(input).includes(ip)) ?? []
   return own.map((ip) => `the address ${ip} belongs to the node ${leader?.name}, so it cannot fail over`)
 }
 
-function unusedBgpWarnings(input: DiagnosisInput): readonly string[] {
+function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
   const finding = explainNoBgp(input, [...verdicts.values()])
   const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
-  return isIntended ? [] : [`the address is not announced by BGP because ${finding.reasons}`]
+  return isIntended ? [] : [`the address is not announced by BGP because ${finding.reason}`]
 }

@@ -23,14 +23,15 @@ export async function findAlternateSource(
   context: ProbeContext,
 ): Promise<AddressPair | undefined> {
   const { host, subject } = context
-  const second = secondAddress(link, source, peer, subject.addresses)
+  const second = findSecondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
   const own = findSourceAddress(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
   const neighbours = host.neighbours(maxNeighborsRead)
   const known = neighbours.ok
     ? neighbours.value.find(
-        (one) => one.interfaceIndex === link.index && areBytesEqual(one.mac, mac) && isIpv6LinkLocal(one.address),
+        (entry) =>
+          entry.interfaceIndex === link.index && areBytesEqual(entry.mac, mac) && isIpv6LinkLocal(entry.address),
       )
     : undefined
   const destination = parseIp(known?.address ?? "") ?? deriveLinkLocalAddress(mac)
@@ -38,8 +39,8 @@ export async function findAlternateSource(
   return found === formatMac(mac) ? { source: own, destination } : undefined
 }
 
-const secondAddress = (link: ProbeLink, source: Ip, peer: Ip, services: readonly string[]): Ip | undefined =>
+const findSecondAddress = (link: ProbeLink, source: Ip, peer: Ip, services: readonly string[]): Ip | undefined =>
   link.addresses
     .filter(({ address }) => address !== source && !services.includes(address))
-    .filter((one) => findSourceAddress({ addresses: [one] }, peer) !== undefined)
+    .filter((candidate) => findSourceAddress({ addresses: [candidate] }, peer) !== undefined)
     .flatMap(({ address }) => parseIp(address) ?? [])[0]

@@ -23,12 +23,12 @@ export async function readArrivedRequests<Message>(
   if (probeNames.length === 0) return {}
   if (probeNames.includes("receivedRequests")) await sleepInProbe(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
-  const make = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
+  const buildRequest = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const response = await context.ask<Layer2Command, RequestCountsReply>(layer2, make, answerWithinMs)
+  const response = await context.ask<Layer2Command, RequestCountsReply>(layer2, buildRequest, answerWithinMs)
   if (!response.ok) return failAllProbes(probeNames, "the layer 2 thread did not answer in time")
   const { requests, requesters } = response.value
   return omitUndefined({

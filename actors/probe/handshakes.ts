@@ -60,7 +60,7 @@ export class HandshakeProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async begin({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
+  async probe({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -123,12 +123,12 @@ export function openHandshakeProber(
         const answer = decodeProbeResponse(bytes)
         if (!answer.ok) return
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
-        for (const one of waiting) {
-          if (one.isUdp !== isUdp) continue
-          const outcome = classifyHandshakeResponse(one.segment, answer.value)
+        for (const probe of waiting) {
+          if (probe.isUdp !== isUdp) continue
+          const outcome = classifyHandshakeResponse(probe.segment, answer.value)
           if (outcome === undefined) continue
-          waiting.delete(one)
-          one.end(outcome)
+          waiting.delete(probe)
+          probe.end(outcome)
         }
       },
       error: () => undefined,
@@ -151,7 +151,7 @@ export async function probePorts(
   const probes = targets.map(async (target) => ({
     ...target,
     source,
-    ...(await handshakes.value.begin({
+    ...(await handshakes.value.probe({
       source,
       destination,
       mac,
@@ -169,21 +169,21 @@ export function classifyHandshakeResponse(
 ): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
-    return sameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined
+    return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined
   }
   const { segment, mac } = answer
-  if (sameFlow(sent, segment) && segment.syn && segment.sequence === sent.sequence) {
+  if (isSameFlow(sent, segment) && segment.syn && segment.sequence === sent.sequence) {
     return { outcome: "looped-back", mac: formatMac(mac) }
   }
   const { source, destination, sourcePort, destinationPort } = segment
   const back = { source: destination, destination: source, sourcePort: destinationPort, destinationPort: sourcePort }
-  if (!sameFlow(sent, back) || !segment.ack) return undefined
+  if (!isSameFlow(sent, back) || !segment.ack) return undefined
   if (segment.acknowledgement !== (sent.sequence + 1) >>> 0) return undefined
   if (segment.rst) return { outcome: "refused", mac: formatMac(mac) }
   return segment.syn ? { outcome: "accepted", mac: formatMac(mac) } : undefined
 }
 
-const sameFlow = (a: TcpFlow, b: TcpFlow): boolean =>
+const isSameFlow = (a: TcpFlow, b: TcpFlow): boolean =>
   a.source === b.source &&
   a.destination === b.destination &&
   a.sourcePort === b.sourcePort &&

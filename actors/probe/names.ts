@@ -1,26 +1,26 @@
 import type { NeighborExchange, Observations, ResolutionObservation } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** Adds the node name to each ARP or NDP reply. `nodeOf` returns undefined for a MAC outside the cluster. */
+/** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
 export function addNodeNamesToReplies(
   answers: Observations["answers"],
-  nodeOf: (mac: string) => string | undefined,
+  findNode: (mac: string) => string | undefined,
 ): Observations["answers"] {
   const { answerers } = answers
   if (answerers === undefined || "error" in answerers) return answers
-  const named = <Some extends NeighborExchange>(exchange: Some): Some => ({
+  const addNodeNames = <Some extends NeighborExchange>(exchange: Some): Some => ({
     ...exchange,
     replies: exchange.replies.map((reply) => {
-      const node = nodeOf(reply.mac)
+      const node = findNode(reply.mac)
       return node === undefined ? reply : { ...reply, node }
     }),
   })
   const observation = answerers.observation.map(({ byBroadcast, byUnicast, forNodeAddress, ...rest }) =>
     omitUndefined<ResolutionObservation>({
       ...rest,
-      byBroadcast: named(byBroadcast),
-      byUnicast: byUnicast && named(byUnicast),
-      forNodeAddress: forNodeAddress && named(forNodeAddress),
+      byBroadcast: addNodeNames(byBroadcast),
+      byUnicast: byUnicast && addNodeNames(byUnicast),
+      forNodeAddress: forNodeAddress && addNodeNames(forNodeAddress),
     }),
   )
   return { ...answers, answerers: { observation } }

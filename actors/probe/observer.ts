@@ -24,7 +24,7 @@ interface ObserverState {
   readonly budget: ProbeRateLimiter
 }
 
-const probeNames: {
+const probesByName: {
   readonly [Name in ObserverProbeName]: (
     context: ProbeContext,
   ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
@@ -72,7 +72,7 @@ async function runProbes(
 
 async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
   try {
-    return await probeNames[name](context)
+    return await probesByName[name](context)
   } catch (error) {
     return toProbeFailure("failed", describeThrown(error))
   }

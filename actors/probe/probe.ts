@@ -55,7 +55,7 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
       if (state.observer !== undefined) context.stop(state.observer)
       return { ...state, observer: undefined }
     }
-    const needsObserver = !message.probeNames.every(isOfArrivals)
+    const needsObserver = !message.probeNames.every(isArrivalProbe)
     const { config } = state
     const observer =
       state.observer ?? (needsObserver ? context.spawnThread({ id: "observer", entry: config.observer }) : undefined)
@@ -77,12 +77,12 @@ async function handleRequest(
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const make = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
+  const buildRequest = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
     kind: "get-service-details",
     key: service,
     replyTo: to,
   })
-  const reply = await context.ask<AnnouncerCommand, ServiceDetails>(announcer, make, queryTimeoutMs)
+  const reply = await context.ask<AnnouncerCommand, ServiceDetails>(announcer, buildRequest, queryTimeoutMs)
   const known = reply.ok ? reply.value.known : undefined
   if (reply.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
@@ -93,7 +93,7 @@ async function handleRequest(
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isOfArrivals = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
+const isArrivalProbe = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
 
 async function runProbes(
   { config, observer }: ProbeState,
@@ -101,10 +101,10 @@ async function runProbes(
   details: KnownServiceDetails,
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
-  const others = probeNames.filter((name): name is ObserverProbeName => !isOfArrivals(name))
+  const others = probeNames.filter((name): name is ObserverProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    readArrivedRequests(config.layer2, probeNames.filter(isOfArrivals), details, context),
+    readArrivedRequests(config.layer2, probeNames.filter(isArrivalProbe), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
@@ -120,11 +120,16 @@ async function observe(
   details: KnownServiceDetails,
   context: Context<Message>,
 ): Promise<Observations["answers"]> {
-  const status = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
-  const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, status, queryTimeoutMs)
+  const buildStatusRequest = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
+  const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, buildStatusRequest, queryTimeoutMs)
   if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
   const subject = buildProbeSubject(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const make = (to: ActorRef<ObserverReply>): ObserverRequest => ({ kind: "observe", probeNames, subject, replyTo: to })
-  const reply = await context.ask<ObserverRequest, ObserverReply>(observer, make, probeTimeoutMs)
+  const buildRequest = (to: ActorRef<ObserverReply>): ObserverRequest => ({
+    kind: "observe",
+    probeNames,
+    subject,
+    replyTo: to,
+  })
+  const reply = await context.ask<ObserverRequest, ObserverReply>(observer, buildRequest, probeTimeoutMs)
   return reply.ok ? reply.value.answers : failAllProbes(probeNames, "the probe timed out")
 }

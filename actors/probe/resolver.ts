@@ -89,7 +89,12 @@ export function openNeighborResolver(
         // Gratuitous packets are not replies to a probe.
         if (!claim.ok || claim.value.gratuitous || replies.length >= maxReplies) return
         const { ip, mac } = claim.value
-        replies.push({ ip, mac: formatMac(mac), to: addressee(bytes, family), atMs: environment.clock.monotonicMs() })
+        replies.push({
+          ip,
+          mac: formatMac(mac),
+          to: readReplyDestination(bytes, family),
+          atMs: environment.clock.monotonicMs(),
+        })
       },
       error: () => undefined,
     },
@@ -106,20 +111,20 @@ const resolveTimeoutMs = 200
 export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
   const opened = openNeighborResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
-  const found = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
+  const findMac = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
   try {
-    for (let attempt = 0; attempt < 2 && found() === undefined; attempt++) {
+    for (let attempt = 0; attempt < 2 && findMac() === undefined; attempt++) {
       await opened.value.request(target, undefined, true)
       await sleepInProbe(context.environment, resolveTimeoutMs)
     }
-    return found()
+    return findMac()
   } finally {
     opened.value.close()
   }
 }
 
 /** Returns the ARP target address (RFC 826) or the IPv6 destination of a valid reply. */
-const addressee = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
+const readReplyDestination = (frame: Uint8Array, family: "ipv4" | "ipv6"): Ip =>
   ipFromBytes(frame.subarray(38, family === "ipv4" ? 42 : 54)) as Ip
 
 const linkLocal = "fe80::1" as Ip

@@ -22,7 +22,7 @@ export function pickAddressInPrefix(
   // Skip the network address.
   let next = prefix.length < 31 ? first + 1n : first
   while (next <= last) {
-    const hole = holes.find((one) => one.first <= next && next <= one.last)
+    const hole = holes.find((range) => range.first <= next && next <= range.last)
     const address = ipFromNumber(next, prefix.family)
     if (hole === undefined && !own.has(address)) return address
     next = (hole?.last ?? next) + 1n

@@ -33,13 +33,13 @@ export function buildProbeSubject(
     ports: known.ports.filter(({ protocol }) => protocol === "TCP" || protocol === "UDP").slice(0, maxPorts),
     endpoints: endpoints.slice(0, maxEndpoints),
     omittedEndpoints: Math.max(0, endpoints.length - maxEndpoints),
-    leader: leaderOf(known, targets, members, nodes, nodeName),
+    leader: findAnnouncingNode(known, targets, members, nodes, nodeName),
     nextHopAddresses: nodes.get(targets.nextHop ?? "")?.internalIPs ?? [],
     sessions,
   })
 }
 
-function leaderOf(
+function findAnnouncingNode(
   known: ProbedService,
   { leader: node = known.leader, interfaces }: ProbeTargets,
   members: ServiceDetails["members"],

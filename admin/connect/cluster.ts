@@ -38,9 +38,9 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
   if (lab !== undefined) {
     if (kubeconfig !== undefined || context !== undefined)
       throw new UserError("--lab cannot be combined with --kubeconfig or --context.")
-    const place = selectLab(lab)
-    if (isLabName(lab) && isLabRootTrusted() && existsSync(place.kubeconfig))
-      return place.lab === undefined ? place : { ...place, context: labContext }
+    const selection = selectLab(lab)
+    if (isLabName(lab) && isLabRootTrusted() && existsSync(selection.kubeconfig))
+      return selection.lab === undefined ? selection : { ...selection, context: labContext }
     const running = listRunningLabs()
     const others = running.length === 0 ? "No lab is running." : `Available: ${running.join(", ")}.`
     throw new UserError(`--lab ${lab}: lab not found. ${others}`)
@@ -54,7 +54,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
   }
   const [file, ...others] = defaultFiles === "pod" || defaultFiles === undefined ? [] : defaultFiles
   const owner = file === undefined || others.length > 0 ? undefined : findLabByKubeconfig(file)
-  const isLab = file !== undefined && owner !== undefined && (context ?? currentContextOf(file)) === labContext
+  const isLab = file !== undefined && owner !== undefined && (context ?? readCurrentContext(file)) === labContext
   const selectedLab = isLab ? selectLab(owner) : undefined
   return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
 }
@@ -62,7 +62,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
 /** The context that a lab writes into its kubeconfig. Tools such as `kind create cluster` add theirs, and switch to it. */
 const labContext = "lab"
 
-function currentContextOf(file: string): string | undefined {
+function readCurrentContext(file: string): string | undefined {
   try {
     return /current-context"?:\s*"?([^",\s]*)/.exec(readFileSync(file, "utf8"))?.[1] ?? labContext
   } catch {

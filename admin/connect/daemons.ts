@@ -46,26 +46,26 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
     if (node !== undefined) throw new UserError("--node cannot be combined with --socket or --address.")
-    return use({ daemons: [{ name: "", at: socket ?? hostPort(address ?? "") }], missing: [] })
+    return use({ daemons: [{ name: "", at: socket ?? parseHostPort(address ?? "") }], missing: [] })
   }
-  const place = await selectCluster(options)
-  if (place.lab !== undefined) {
-    const daemons = filterByNode(node, labDaemons(place.lab), formatLabTitle(place.lab))
-    return use({ daemons, missing: [], lab: place.lab })
+  const selection = await selectCluster(options)
+  if (selection.lab !== undefined) {
+    const daemons = filterByNode(node, listLabDaemons(selection.lab), formatLabTitle(selection.lab))
+    return use({ daemons, missing: [], lab: selection.lab })
   }
-  if (isLocalSpeaker(options, place)) {
+  if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
       throw new UserError(`--node ${node}: no cluster is selected. Use --kubeconfig, --context or --lab.`)
-    const token = async () => (await tokenFromEnvironment()) ?? readPodToken()
+    const token = async () => (await readTokenFromEnvironment()) ?? readPodToken()
     return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }
-  return withCluster(options, async (cluster) => use(await clusterDaemons(cluster, options)))
+  return withCluster(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
 }
 
 /** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
-function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, place: ClusterSelection): boolean {
+function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, selection: ClusterSelection): boolean {
   const defaultFiles = findDefaultKubeconfig()
-  const isNamed = [kubeconfig, context, lab, place.kubeconfig, place.lab].some((option) => option !== undefined)
+  const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
   return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
 }
 
@@ -80,14 +80,14 @@ export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean
  */
 export const findDaemons = async (
   cluster: Cluster,
-  place: ClusterSelection,
+  selection: ClusterSelection,
   options: DaemonOptions,
 ): Promise<FoundDaemons> =>
-  place.lab === undefined
-    ? clusterDaemons(cluster, options)
-    : { daemons: labDaemons(place.lab), missing: [], lab: place.lab }
+  selection.lab === undefined
+    ? listClusterDaemons(cluster, options)
+    : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
 
-async function clusterDaemons(
+async function listClusterDaemons(
   cluster: Cluster,
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
 ): Promise<FoundDaemons> {
@@ -97,9 +97,9 @@ async function clusterDaemons(
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
     throw new UserError(`No controller or speaker found in ${location}. Use --troupe-namespace for another namespace.`)
-  const token = debugTokenSource(cluster, namespace)
-  const daemonOf = (pod: DaemonPod): Daemon => ({
-    name: nameOf(pod),
+  const token = createDebugTokenSource(cluster, namespace)
+  const toDaemon = (pod: DaemonPod): Daemon => ({
+    name: getDaemonName(pod),
     component: pod.component,
     at: {
       name: `Pod ${pod.name}`,
@@ -113,22 +113,22 @@ async function clusterDaemons(
   })
   const wanted = filterByNode(
     node,
-    all.map((pod) => ({ name: nameOf(pod), component: pod.component, pod })),
+    all.map((pod) => ({ name: getDaemonName(pod), component: pod.component, pod })),
     location,
   )
-  const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.running ? "running" : "stopped"))
+  const { running = [], stopped = [] } = Object.groupBy(wanted, ({ pod }) => (pod.isRunning ? "running" : "stopped"))
   return {
-    daemons: running.map(({ pod }) => daemonOf(pod)).toSorted(byName),
+    daemons: running.map(({ pod }) => toDaemon(pod)).toSorted(compareByName),
     missing: stopped.map(({ name, component }) => `${name}: its ${component} is not running`),
   }
 }
 
-const tokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TOKEN"]
+const readTokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TOKEN"]
 
 const tokenReuseMs = 60_000
 
 /** Requests a token on first use, and shares it among all speakers for a minute. */
-function debugTokenSource(cluster: Cluster, namespace: string): TokenSource {
+function createDebugTokenSource(cluster: Cluster, namespace: string): TokenSource {
   let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
   return async () => {
     if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
@@ -139,8 +139,9 @@ function debugTokenSource(cluster: Cluster, namespace: string): TokenSource {
   }
 }
 
-const nameOf = ({ component, name, node }: DaemonPod): string => (component === "speaker" && node !== "" ? node : name)
-const byName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
+const getDaemonName = ({ component, name, node }: DaemonPod): string =>
+  component === "speaker" && node !== "" ? node : name
+const compareByName = (a: Daemon, b: Daemon): number => (a.name < b.name ? -1 : 1)
 
 /**
  * Returns the speaker on `node`, or all daemons without a node.
@@ -156,13 +157,14 @@ function filterByNode<T extends Pick<Daemon, "name" | "component">>(
   const found = speakers.filter(({ name }) => name === node)
   if (found.length > 0) return found
   const names = speakers.map(({ name }) => name).sort()
-  const some = names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
-  throw new UserError(`No speaker found on node ${node} in ${location}. Available: ${some || "none"}.`)
+  const available =
+    names.length > 10 ? `${names.slice(0, 10).join(", ")} and ${names.length - 10} more` : names.join(", ")
+  throw new UserError(`No speaker found on node ${node} in ${location}. Available: ${available || "none"}.`)
 }
 
 const socketEnding = ".debug.sock"
 
-function labDaemons(lab: string): readonly Daemon[] {
+function listLabDaemons(lab: string): readonly Daemon[] {
   return fs
     .readdirSync(getLabDirectory(lab))
     .filter((file) => file.endsWith(socketEnding))
@@ -175,9 +177,9 @@ function labDaemons(lab: string): readonly Daemon[] {
     }))
 }
 
-function hostPort(text: string): DebugEndpoint {
+function parseHostPort(text: string): DebugEndpoint {
   const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
   if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: expected HOST:PORT`)
-  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port, token: tokenFromEnvironment }
+  return { host: host.replace(/^\[(.*)\]$/, "$1") || "127.0.0.1", port, token: readTokenFromEnvironment }
 }

@@ -78,10 +78,10 @@ export async function killActor(at: DebugEndpoint, path: string): Promise<void> 
 export async function requestDrain(
   at: DebugEndpoint,
   operation: "status" | "drain" | "undo",
-  force: boolean,
+  isForced: boolean,
 ): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
-  return requestJson(at, method, `/debug/drain${force ? "?force=true" : ""}`)
+  return requestJson(at, method, `/debug/drain${isForced ? "?force=true" : ""}`)
 }
 
 /**
@@ -114,7 +114,7 @@ export interface HistoryFetchOptions {
   /** Addresses, Services, nodes or BGPPeers to filter by. An empty list selects all entries. */
   readonly subjects: readonly string[]
   /** Includes the recorded inputs of decisions. */
-  readonly facts?: boolean
+  readonly includesFacts?: boolean
   readonly sinceMs?: number
   /** The continuation token `next` of an earlier response. */
   readonly after?: string
@@ -126,11 +126,11 @@ export interface HistoryFetchOptions {
 /** Reads a daemon's history. */
 export async function fetchHistory(
   at: DebugEndpoint,
-  { subjects, facts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
+  { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: History }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
-  if (facts) query.set("facts", "true")
+  if (includesFacts) query.set("facts", "true")
   if (sinceMs !== undefined) query.set("since", String(Math.max(0, Math.floor(sinceMs))))
   if (after !== undefined) query.set("after", after)
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
@@ -185,10 +185,10 @@ function readResponse(name: string, options: http.RequestOptions): Promise<strin
         else reject(new UserError(body.trim() || `HTTP ${response.statusCode}`))
       })
     })
-    const giveUp = () => request.destroy(new Error("the request timed out"))
+    const abort = () => request.destroy(new Error("the request timed out"))
     // A forwarded connection is not a socket, so the `timeout` option does not apply to it.
-    const timer = setTimeout(giveUp, options.timeout).unref()
-    request.on("timeout", giveUp).on("response", () => clearTimeout(timer))
+    const timer = setTimeout(abort, options.timeout).unref()
+    request.on("timeout", abort).on("response", () => clearTimeout(timer))
     request.on("error", (error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`)))
     request.end()
   })

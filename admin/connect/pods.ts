@@ -19,7 +19,7 @@ export interface DaemonPod {
   readonly containers: readonly string[]
   /** Containers that have restarted and so have a previous log. */
   readonly restarted: ReadonlySet<string>
-  readonly running: boolean
+  readonly isRunning: boolean
   readonly healthPort: number
 }
 
@@ -32,14 +32,21 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
     const labels = asStringMap(metadata["labels"])
     const spec = getObjectAt(pod, "spec")
     const main = asArray(spec["containers"]).filter(isObject)
-    const names = [...asArray(spec["initContainers"]).filter(isObject), ...main].map((one) => asString(one["name"]))
+    const names = [...asArray(spec["initContainers"]).filter(isObject), ...main].map((container) =>
+      asString(container["name"]),
+    )
     const component = components.find(
-      (one) => labels["component"] === one || labels["app.kubernetes.io/component"] === one || names.includes(one),
+      (candidate) =>
+        labels["component"] === candidate ||
+        labels["app.kubernetes.io/component"] === candidate ||
+        names.includes(candidate),
     )
     if (component === undefined) return []
     const status = getObjectAt(pod, "status")
     const states = [status["containerStatuses"], status["initContainerStatuses"]].flatMap(asArray).filter(isObject)
-    const restarted = states.filter(({ restartCount }) => Number(restartCount) > 0).map((one) => asString(one["name"]))
+    const restarted = states
+      .filter(({ restartCount }) => Number(restartCount) > 0)
+      .map((state) => asString(state["name"]))
     return [
       {
         name: asString(metadata["name"]),
@@ -47,8 +54,8 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
         component,
         containers: names,
         restarted: new Set(restarted),
-        running: status["phase"] === "Running",
-        healthPort: healthPortOf(main.find((one) => one["name"] === component) ?? {}),
+        isRunning: status["phase"] === "Running",
+        healthPort: readHealthPort(main.find((container) => container["name"] === component) ?? {}),
       },
     ]
   })
@@ -64,7 +71,7 @@ export function readPodFlag(container: JsonObject, flag: string): string | undef
   return undefined
 }
 
-function healthPortOf(container: JsonObject): number {
+function readHealthPort(container: JsonObject): number {
   const port = Number(readPodFlag(container, "health-probe-port") ?? "17472")
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }
@@ -81,14 +88,14 @@ export async function readLog(
   cluster: Pick<Cluster, "open">,
   pod: string,
   container: string,
-  previous: boolean,
+  isPrevious: boolean,
   { namespace, sinceSeconds, limitBytes }: LogOptions,
 ): Promise<{ readonly text: string } | { readonly failure: string }> {
   const opened = await cluster.open({
     verb: "get",
     path: `/api/v1/namespaces/${namespace}/pods/${pod}/log`,
     resource: "pods/log",
-    query: { container, sinceSeconds, timestamps: true, previous: previous || undefined },
+    query: { container, sinceSeconds, timestamps: true, previous: isPrevious || undefined },
     signal: AbortSignal.timeout(120_000),
   })
   if (!opened.ok) return { failure: opened.error.message }

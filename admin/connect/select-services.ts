@@ -24,7 +24,7 @@ export function getServiceKey(service: JsonObject): string {
 /** Returns the addresses in a Service's `status.loadBalancer.ingress`. */
 export const getIngressAddresses = (service: JsonObject | undefined): readonly string[] =>
   asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).flatMap(
-    (one) => asString(getObjectAt(one)["ip"]) || [],
+    (ingress) => asString(getObjectAt(ingress)["ip"]) || [],
   )
 
 /**
@@ -58,7 +58,7 @@ export function selectServices(
   const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createScopeFilter(scope))
   if (name === undefined) return inScope.filter((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
   const ip = parseIp(name)
-  const key = exactKey(name, scope, defaultNamespace)
+  const key = resolveServiceKey(name, scope, defaultNamespace)
   const namesakes = inScope.filter((service) => getServiceKey(service).endsWith(`/${name}`))
   const found =
     ip !== undefined
@@ -85,7 +85,8 @@ export async function fetchServices(
 ): Promise<readonly JsonObject[]> {
   const defaultNamespace = cluster.namespace ?? "default"
   const namespace =
-    (name === undefined ? undefined : exactKey(name, scope, defaultNamespace)?.split("/")[0]) ?? scope.namespace
+    (name === undefined ? undefined : resolveServiceKey(name, scope, defaultNamespace)?.split("/")[0]) ??
+    scope.namespace
   const path =
     namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
   const services = await listCollectionOrThrow(cluster, { ...serviceCollection, path })
@@ -93,7 +94,7 @@ export async function fetchServices(
 }
 
 /** Returns the `namespace/name` of a named Service, or undefined if the name can match more than one. */
-function exactKey(
+function resolveServiceKey(
   name: string,
   { namespace, allNamespaces }: ServiceScope,
   defaultNamespace: string,

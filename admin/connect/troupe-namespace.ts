@@ -22,7 +22,7 @@ export async function findTroupeNamespace(
   fallback = defaultTroupeNamespace,
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
-  const found = await withCluster(options, speakerNamespaces).catch((error: unknown) => {
+  const found = await withCluster(options, listSpeakerNamespaces).catch((error: unknown) => {
     if (error instanceof UserError) return []
     throw error
   })
@@ -36,7 +36,7 @@ export async function findTroupeNamespace(
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
 }
 
-async function speakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
+async function listSpeakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
   const limited: Pick<Cluster, "request"> = { request: (request) => cluster.request({ ...request, signal }) }

@@ -40,36 +40,36 @@ export async function diagnoseServices(
 ): Promise<readonly Diagnosis[]> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
-  const keyIn = name === undefined ? undefined : parseServiceName(name, namespace)
+  const resolveKey = name === undefined ? undefined : parseServiceName(name, namespace)
   const client = from === undefined ? undefined : parseIp(from)
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
-  const place = await selectCluster(request)
+  const selection = await selectCluster(request)
   return withCluster(request, async (cluster) => {
-    const service = keyIn?.(cluster.namespace ?? "default")
+    const service = resolveKey?.(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))
     const attempts = new Map<ServiceKey, readonly Diagnosis[]>()
     let pending: Set<ServiceKey> | undefined
     do {
-      const gathered = await gatherClusterState(cluster, place, { installNamespace, lbClass, client, service })
-      const knowledge = buildDiagnosisIndex(gathered)
-      if (namespace !== undefined && !knowledge.hasNamespace(namespace))
+      const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
+      const index = buildDiagnosisIndex(gathered)
+      if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)
-      const keys = (pending ??= new Set(service === undefined ? knowledge.services.filter(isSelected) : [service]))
+      const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const prober = new SpeakerProber(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
-        const known = knowledge.getInput(key)
-        if (known === undefined && key === service) throw new UserError(`there is no Service ${key}`)
+        const input = index.getInput(key)
+        if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
         // The Service was deleted since the last attempt.
-        if (known === undefined) return void (attempts.delete(key) && keys.delete(key))
+        if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
         const earlier = attempts.get(key) ?? []
         const found =
           skipped === undefined
-            ? await test(known, prober, earlier.at(-1))
-            : diagnose({ ...known, network: { kind: "skipped", reasons: skipped } })
+            ? await probeAndDiagnose(input, prober, earlier.at(-1))
+            : diagnose({ ...input, network: { kind: "skipped", reason: skipped } })
         const all = [...earlier, { ...found, warnings: [...found.warnings, ...gathered.unread] }]
         attempts.set(key, all)
         if (skipped !== undefined || isDiagnosisConclusive(all)) keys.delete(key)
@@ -81,9 +81,13 @@ export async function diagnoseServices(
   })
 }
 
-async function test(known: DiagnosisInput, prober: SpeakerProber, previous: Diagnosis | undefined): Promise<Diagnosis> {
-  const fromState = diagnose(known)
+async function probeAndDiagnose(
+  input: DiagnosisInput,
+  prober: SpeakerProber,
+  previous: Diagnosis | undefined,
+): Promise<Diagnosis> {
+  const fromState = diagnose(input)
   const isAnnounced = fromState.steps.some(({ step, result }) => step === "announced" && result === "passed")
   if (!isAnnounced && fromState.cause !== "bgp-session-down") return fromState
-  return diagnose({ ...known, network: await prober.probe(known, previous?.cause?.startsWith("arp-") === true) })
+  return diagnose({ ...input, network: await prober.probe(input, previous?.cause?.startsWith("arp-") === true) })
 }

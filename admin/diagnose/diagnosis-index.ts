@@ -48,7 +48,7 @@ export interface ClusterState {
 }
 
 /** The input for diagnosing each Service of one cluster snapshot. */
-export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipCuts"> {
+export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
@@ -62,22 +62,22 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
   const facts = buildClusterFacts(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
-  const force = compileActiveConfiguration(facts, installNamespace)
+  const active = compileActiveConfiguration(facts, installNamespace)
   const live = collectLiveState(statuses)
   const { sessions } = readReportedStatus(objects.values())
-  const speakers = readySpeakers(facts.speakers, objects)
+  const speakers = filterReadySpeakers(facts.speakers, objects)
   const disruptions = findDisruptions(gathered.histories ?? [])
-  const ofKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
-  const manifests = new Map(ofKind("Service").map((object) => [getServiceKey(object), object]))
-  const slices = Map.groupBy(ofKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
-  const errors = force.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
+  const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
+  const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
+  const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
+  const errors = active.errors.map(({ object, text }) => `${object.kind} ${object.name}: ${text}`)
   const rejected = deduplicate(statuses.flatMap(({ configuration }) => configuration.errors))
   const shared = {
     installNamespace,
     nowMs,
     controller,
     nodes: facts.nodes,
-    pools: [...(force.clusterWide?.pools.values() ?? [])],
+    pools: [...(active.clusterWide?.pools.values() ?? [])],
     peers: facts.configuration.peers.map(({ name }) => name),
     missingHistories: gathered.missingHistories ?? [],
     misplaced: gathered.misplaced ?? [],
@@ -85,10 +85,10 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
     lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
-    gossipCuts: findGossipPartitions(statuses),
+    gossipPartitions: findGossipPartitions(statuses),
   }
 
-  function allocated(service: ServiceFacts): AllocationState {
+  function predictAllocation(service: ServiceFacts): AllocationState {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
@@ -96,27 +96,27 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     return { kind: "decided", verdict: allocation.preview(service) }
   }
 
-  function poolFor({ ingress, labels }: ServiceFacts): Pool | undefined {
+  function findPool({ ingress, labels }: ServiceFacts): Pool | undefined {
     const ips = ingress.flatMap(({ ip }) => parseIp(ip) ?? [])
-    return ips.length === 0 || force.clusterWide === undefined
+    return ips.length === 0 || active.clusterWide === undefined
       ? undefined
-      : findServicePool(ips, force.clusterWide, labels)
+      : findServicePool(ips, active.clusterWide, labels)
   }
 
   return {
     services: [...facts.services.values()].flatMap(({ key, type }) => (type === "LoadBalancer" ? [key] : [])).sort(),
     configurationErrors: shared.configurationErrors,
-    gossipCuts: shared.gossipCuts,
+    gossipPartitions: shared.gossipPartitions,
     hasNamespace: (namespace) => facts.configuration.namespaces.some(({ name }) => name === namespace),
     getInput(key) {
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
       const speakerContext = omitUndefined<SpeakerContext>({ nodes: facts.nodes, speakers, loadBalancerClass, live })
-      const elected = predictAnnouncements(service, endpoints, force, speakerContext)
-      const pool = poolFor(service)
+      const elected = predictAnnouncements(service, endpoints, active, speakerContext)
+      const pool = findPool(service)
       const announcement = withObservedLeader(elected, service, pool, statuses)
-      const known = sessionsOf(announcement, statuses, sessions)
+      const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
       // Older history belongs to a deleted Service with the same name or address.
@@ -131,15 +131,17 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
         ...shared,
         service,
         endpoints: endpoints?.endpoints ?? [],
-        pods: podsIn(ownSlices),
-        backedPorts: backedPortsIn(spec, ownSlices),
+        pods: mapPodNames(ownSlices),
+        backedPorts: listBackedPorts(spec, ownSlices),
         sourceRanges: asStringArray(spec["loadBalancerSourceRanges"]).map((range) => range.trim()),
-        allocation: allocated(service),
+        allocation: predictAllocation(service),
         announced: announcement,
         pool,
         sessions: known.length > 0 ? known : undefined,
-        disruptions: historyKeys.flatMap((one) => disruptions.get(one) ?? []).filter(({ agoMs }) => agoMs < ageMs),
-        network: { kind: "skipped", reasons: "only the state was read" },
+        disruptions: historyKeys
+          .flatMap((historyKey) => disruptions.get(historyKey) ?? [])
+          .filter(({ agoMs }) => agoMs < ageMs),
+        network: { kind: "skipped", reason: "only the state was read" },
         client,
       })
     },
@@ -147,7 +149,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
 }
 
 /** Removes the nodes without a ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
-function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): ClusterFacts["speakers"] {
+function filterReadySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): ClusterFacts["speakers"] {
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
@@ -164,7 +166,7 @@ function readySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): 
  * Returns the sessions that carry the Service's routes, from the speakers' statuses or else from BGPSessionState
  * objects.
  */
-function sessionsOf(
+function listSessions(
   { bgp }: ServiceAnnouncers,
   statuses: readonly SpeakerStatus[],
   written: readonly ReportedSession[],
@@ -180,7 +182,7 @@ function sessionsOf(
       const families = session.negotiated?.families
       return [omitUndefined({ node, peer, address, port, state, ...times, authentication, lastError, families })]
     }
-    const reported = written.find((one) => one.node === node && one.peer === peer)
+    const reported = written.find((state) => state.node === node && state.peer === peer)
     if (reported === undefined) return []
     const state = reported.state === "Established" ? "established" : "idle"
     return [omitUndefined({ node, peer, address: reported.address, state, lastError: reported.lastError || undefined })]
@@ -188,7 +190,7 @@ function sessionsOf(
 }
 
 /** Maps endpoint addresses to Pod names. The API server does not validate these names, and they end up in commands. */
-function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
+function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
   const endpoints = slices.flatMap((slice) => asArray(slice["endpoints"]).filter(isObject))
   return new Map(
     endpoints.flatMap((endpoint) => {
@@ -200,8 +202,8 @@ function podsIn(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
 }
 
 /** Matches the ports of a Service with those of its EndpointSlices by name and protocol, as kube-proxy does. */
-function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
-  const portsOf = ({ ports }: JsonObject) =>
+function listBackedPorts(spec: JsonObject, slices: readonly JsonObject[]): DiagnosisInput["backedPorts"] {
+  const listPorts = ({ ports }: JsonObject) =>
     asArray(ports)
       .filter(isObject)
       .map(({ name, protocol, port }) => ({
@@ -212,8 +214,10 @@ function backedPortsIn(spec: JsonObject, slices: readonly JsonObject[]): Diagnos
   return slices
     .filter(({ endpoints }) => asArray(endpoints).length > 0)
     .flatMap((slice) =>
-      portsOf(spec)
-        .filter(({ name, protocol }) => portsOf(slice).some((one) => one.name === name && one.protocol === protocol))
+      listPorts(spec)
+        .filter(({ name, protocol }) =>
+          listPorts(slice).some((port) => port.name === name && port.protocol === protocol),
+        )
         .map(({ protocol, port }) => ({ protocol, port, isIpv6: slice["addressType"] === "IPv6" })),
     )
 }

@@ -46,13 +46,13 @@ export interface GatheredClusterState extends ClusterState {
  */
 export async function gatherClusterState(
   cluster: Cluster,
-  place: ClusterSelection,
+  selection: ClusterSelection,
   { installNamespace, lbClass, client, service }: GatherClusterOptions,
 ): Promise<GatheredClusterState> {
   const [listed, found, misplaced] = await Promise.all([
     listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
-    findDaemons(cluster, place, { troupeNamespace: installNamespace }).catch(noDaemons),
-    misplacedResources(cluster, installNamespace),
+    findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
+    listMisplacedResources(cluster, installNamespace),
   ])
   const speakers = found.daemons.filter(({ component }) => component === "speaker")
   const [{ answers, silent }, { responses }] = await Promise.all([
@@ -64,7 +64,7 @@ export async function gatherClusterState(
   const hasControllerPod =
     found.lab === undefined &&
     selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
-      ({ component, running }) => component === "controller" && running,
+      ({ component, isRunning }) => component === "controller" && isRunning,
     )
   const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
   const hasController = responses.some(({ history }) => history.component === "controller")
@@ -77,7 +77,7 @@ export async function gatherClusterState(
     silent,
     histories: responses.map(({ history }) => history),
     missingHistories: [
-      ...answers.flatMap(({ daemon }) => (responses.some((one) => one.daemon === daemon) ? [] : daemon.name)),
+      ...answers.flatMap(({ daemon }) => (responses.some((response) => response.daemon === daemon) ? [] : daemon.name)),
       ...(hasControllerPod && !hasController && answers.length > 0 ? ["the controller"] : []),
     ],
     misplaced,
@@ -99,13 +99,13 @@ const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
   !warning.startsWith("cannot list servicecidrs") &&
   !(hasStatuses && warning.startsWith("cannot list bgpsessionstates"))
 
-function noDaemons(thrown: unknown): FoundDaemons {
+function toMissingDaemons(thrown: unknown): FoundDaemons {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }
 
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
-async function misplacedResources(cluster: Cluster, installNamespace: string) {
+async function listMisplacedResources(cluster: Cluster, installNamespace: string) {
   const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
     listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${installNamespace}/`, "/") }),
   )

@@ -29,14 +29,14 @@ export class SpeakerProber {
     this.#signal = signal
   }
 
-  /** Probes one Service when its nodes are free. `countsRequests` also reads how many requests reached the announcing node. */
-  async probe(input: DiagnosisInput, countsRequests: boolean): Promise<NetworkEvidence> {
+  /** Probes one Service when its nodes are free. `shouldCountRequests` also reads how many requests reached the announcing node. */
+  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
     try {
-      if (this.#signal.aborted) return { kind: "skipped", reasons: timedOut }
-      return { kind: "probed", observations: await this.#run(input, countsRequests) }
+      if (this.#signal.aborted) return { kind: "skipped", reason: timedOut }
+      return { kind: "probed", observations: await this.#run(input, shouldCountRequests) }
     } finally {
       this.#running.delete(finished.promise)
       finished.resolve()
@@ -62,21 +62,21 @@ export class SpeakerProber {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(input: DiagnosisInput, countsRequests: boolean): Promise<readonly Observations[]> {
+  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
     const { probeNames, leader, nextHops } = planProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
-    const targetsOf = (node: string): ProbeTargets =>
+    const getTargets = (node: string): ProbeTargets =>
       omitUndefined({
         leader,
         interfaces: interfaces === "all" ? undefined : interfaces,
         nextHop: nextHops.find(({ prober }) => prober === node)?.node,
       })
     const runAll = () =>
-      Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, targetsOf(node))))
-    if (leader === undefined || !countsRequests) return runAll()
+      Promise.all([...probeNames].map(([node, names]) => this.#request(input, node, names, getTargets(node))))
+    if (leader === undefined || !shouldCountRequests) return runAll()
     const before = await this.#request(input, leader, ["receivedRequests"], {})
     const observations = await runAll()
-    return [...observations, ...countedBetween(before, await this.#request(input, leader, ["receivedRequests"], {}))]
+    return [...observations, ...subtractCounters(before, await this.#request(input, leader, ["receivedRequests"], {}))]
   }
 
   async #request(
@@ -86,20 +86,21 @@ export class SpeakerProber {
     targets: ProbeTargets,
   ): Promise<Observations> {
     const service = input.service.key
-    const failure = (message: string): Observations => {
+    const buildFailure = (message: string): Observations => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
     const speaker = this.#speakers.find(({ name }) => name === node)
-    if (speaker === undefined || input.silentSpeakers.has(node)) return failure("the speaker does not respond")
+    if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
         return await requestProbe(speaker.at, service, probeNames, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
-        if (this.#signal.aborted) return failure(timedOut)
+        if (this.#signal.aborted) return buildFailure(timedOut)
         // Other users share the speaker's request limit.
-        if (retries === maxBusyRetries || !thrown.message.includes("requests a second")) return failure(thrown.message)
+        if (retries === maxBusyRetries || !thrown.message.includes("requests a second"))
+          return buildFailure(thrown.message)
         await this.#sleep(500)
       }
     }
@@ -107,7 +108,7 @@ export class SpeakerProber {
 }
 
 /** Subtracts two readings of the announcing node's request counters. Returns nothing if one is missing. */
-function countedBetween(before: Observations, after: Observations): readonly Observations[] {
+function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
   const observation = now.observation.map((counts) => ({
@@ -115,7 +116,7 @@ function countedBetween(before: Observations, after: Observations): readonly Obs
     probes: counts.probes.map((count) => {
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
-        ?.probes.find((one) => one.mac === count.mac && one.interface === count.interface)
+        ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
       // A lower count means that the counters were reset.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {

@@ -6,14 +6,14 @@ import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
-const aliveMembersOf = ({ gossip }: SpeakerStatus): readonly string[] =>
+const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
 /** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
-export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipCuts"] {
+export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
-    .map((status) => ({ node: status.node, alive: new Set(aliveMembersOf(status)) }))
+    .map((status) => ({ node: status.node, alive: new Set(listAliveMembers(status)) }))
   return views.flatMap((a, i) =>
     views.slice(i + 1).flatMap((b) => (a.alive.has(b.node) && b.alive.has(a.node) ? [] : [[a.node, b.node] as const])),
   )
@@ -37,7 +37,7 @@ export function withObservedLeader(
     return decision?.kind === "considered" && decision.layer2.decision.kind === "announce" && !hasYielded
   }
   const claimants = [...statuses.filter(hasTaken), ...statuses.filter(isElected)]
-  const node = claimants.toSorted((a, b) => aliveMembersOf(b).length - aliveMembersOf(a).length)[0]?.node
+  const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && isEmptyOrMatchesAny(serviceSelectors, service.labels),

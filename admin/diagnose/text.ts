@@ -6,33 +6,33 @@ import { wrapText } from "../table.ts"
 const signs = { passed: "ok", failed: "FAIL", unknown: "?", "not-applicable": "-" } as const
 
 /** Formats one diagnosis. Commands are never wrapped, so that they can be copied. */
-export function describeDiagnosis(diagnosis: Diagnosis, width: number, verbose: boolean): string {
+export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose: boolean): string {
   const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
-  const shown = state !== "works" || verbose ? steps : []
+  const shown = state !== "works" || isVerbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
-  const section = (title: string, items: readonly Advice[]) =>
+  const formatSection = (title: string, items: readonly Advice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
   const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
   return [
     [line],
     shown.flatMap((step) => describeStep(step, column, width)),
-    section("Evidence", toAdvice(evidence)),
-    section("Possible causes", candidates),
-    section("Fix", fix),
-    section("Inspect", commands),
-    section("Warnings", toAdvice(warnings)),
+    formatSection("Evidence", toAdvice(evidence)),
+    formatSection("Possible causes", candidates),
+    formatSection("Fix", fix),
+    formatSection("Inspect", commands),
+    formatSection("Warnings", toAdvice(warnings)),
   ]
     .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
     .join("\n\n")
 }
 
 /** Returns one line for each reason, however many Services share it. */
-function groupedLines(
+function formatByReason(
   all: readonly Diagnosis[],
   state: string,
-  reasonOf: (one: Diagnosis) => string | undefined,
+  getReason: (diagnosis: Diagnosis) => string | undefined,
 ): readonly string[] {
-  return [...Map.groupBy(all, reasonOf)].flatMap(([reason, group]) => {
+  return [...Map.groupBy(all, getReason)].flatMap(([reason, group]) => {
     if (group.length === 1) return group.map(({ line }) => line)
     const services = group.map(({ service }) => service)
     return `${group.length} Services ${state} because ${reason} (${formatList(services, 3)})`
@@ -41,22 +41,22 @@ function groupedLines(
 
 /** Describes the broken Services, with one line for each cause. */
 export const formatFailureLines = (all: readonly Diagnosis[]): readonly string[] =>
-  groupedLines(
+  formatByReason(
     all.filter(({ state }) => state === "broken"),
     "are broken",
     ({ reason }) => reason,
   )
 
 /** Formats the failures, the untested Services, the warnings and a summary line. */
-export function describeDiagnoses(all: readonly Diagnosis[], width: number, verbose: boolean): string {
+export function describeDiagnoses(all: readonly Diagnosis[], width: number, isVerbose: boolean): string {
   if (all.length === 0) return "No LoadBalancer Services found. Nothing was tested."
   const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(all, ({ state }) => state)
-  const details = verbose
-    ? all.map((one) => `${describeDiagnosis(one, width, true)}\n`)
+  const details = isVerbose
+    ? all.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
         ...formatFailureLines(all),
-        ...groupedLines(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
-        ...warningLines(all),
+        ...formatByReason(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
+        ...formatWarnings(all),
       ]
   const counts = (
     [
@@ -65,10 +65,10 @@ export function describeDiagnoses(all: readonly Diagnosis[], width: number, verb
       [unknown, "not fully tested"],
       [unmanaged, "not managed by Troupe"],
     ] as const
-  ).flatMap(([some, state]) => (some.length === 0 ? [] : `${some.length} ${state}`))
+  ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
   const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
   const limits = untestable.length === 0 ? "" : ` Cannot be tested from here: ${formatList(untestable)}.`
-  const hint = verbose
+  const hint = isVerbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
   return [...details, `${pluralize(all.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
@@ -76,10 +76,10 @@ export function describeDiagnoses(all: readonly Diagnosis[], width: number, verb
 
 const maxWarnings = 5
 
-function warningLines(all: readonly Diagnosis[]): readonly string[] {
-  const warnings = deduplicate(all.flatMap((one) => one.warnings))
+function formatWarnings(all: readonly Diagnosis[]): readonly string[] {
+  const warnings = deduplicate(all.flatMap((diagnosis) => diagnosis.warnings))
   const lines = warnings.slice(0, maxWarnings).map((warning) => {
-    const services = all.flatMap((one) => (one.warnings.includes(warning) ? one.service : []))
+    const services = all.flatMap((diagnosis) => (diagnosis.warnings.includes(warning) ? diagnosis.service : []))
     return `Warning${services.length === all.length ? "" : ` for ${formatList(services, 2)}`}: ${toSentence(warning)}`
   })
   return warnings.length > maxWarnings ? [...lines, `Use --verbose to see all ${warnings.length} warnings.`] : lines

@@ -17,9 +17,9 @@ export function applyManifest(present: JsonObject | undefined, manifest: JsonObj
 
 /** Compares two objects. Of the metadata, only labels and annotations count, except last-applied-configuration. */
 export const isSameObject = (a: JsonObject, b: JsonObject): boolean =>
-  isDeepStrictEqual(comparableFields(a), comparableFields(b))
+  isDeepStrictEqual(selectComparableFields(a), selectComparableFields(b))
 
-function comparableFields(object: JsonObject): JsonObject {
+function selectComparableFields(object: JsonObject): JsonObject {
   const { labels = {}, annotations = {} } = getObjectAt(object, "metadata")
   const { [lastApplied]: _, ...content } = getObjectAt(annotations)
   const { metadata: __, ...rest } = object

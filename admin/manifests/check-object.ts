@@ -36,7 +36,10 @@ export function checkObject(object: JsonObject): ObjectCheck {
   const { apiVersion, kind } = object
   const found = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
   if (found === undefined)
-    return failWith("kind", `the group ${metallbGroup} has no kind ${asString(kind)}${removedKindHint(asString(kind))}`)
+    return failWith(
+      "kind",
+      `the group ${metallbGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
+    )
   const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
   if (version === undefined) {
     const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
@@ -72,7 +75,7 @@ export const checkNamespace = (object: JsonObject, installNamespace: string): re
       ]
     : []
 
-const removedKindHint = (kind: string): string =>
+const formatRemovedKindHint = (kind: string): string =>
   kind === "AddressPool" ? ". Use an IPAddressPool and an advertisement instead" : ""
 
 /** Checks that the name is an RFC 1123 subdomain. */

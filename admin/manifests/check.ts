@@ -42,7 +42,7 @@ export interface ManifestCheckOptions {
   /** The namespace of the installation. */
   readonly installNamespace: string
   /** True if the objects include all Secrets and other objects that resources can reference. */
-  readonly complete: boolean
+  readonly isComplete: boolean
   /** Documents that were left out. References may lead to them, so missing objects are not reported. */
   readonly unrendered?: readonly UnrenderedDocument[]
 }
@@ -57,7 +57,7 @@ export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string
 export function checkManifests(
   manifests: readonly ObjectWithSource[],
   errors: ParsedManifests["errors"],
-  { mode, installNamespace, complete, unrendered = [] }: ManifestCheckOptions,
+  { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
 ): ManifestReport {
   const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
@@ -68,7 +68,7 @@ export function checkManifests(
   const isPartial = unrendered.length > 0
   const known = new Map<string, ObjectWithSource>()
   const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
-    findings.push(finding(severity, manifest, installNamespace, field, text))
+    findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
     const key = toObjectKey(getObjectId(manifest.object, installNamespace))
     const { errors, warnings, isReadable } = checkObject(manifest.object)
@@ -77,7 +77,7 @@ export function checkManifests(
     for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
-      const location = before.file === undefined ? "" : `, first at ${before.file}:${before.lineOf("")}`
+      const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
       add("error", manifest, "", `defined twice${location}`)
     }
     if (isReadable) known.set(key, manifest)
@@ -87,13 +87,14 @@ export function checkManifests(
     installNamespace,
     true,
   ).configuration
-  const at = (id: ObjectId) => known.get(toObjectKey(id))
+  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
-    if (!(isPartial && error.isTransient)) findings.push(ofConfiguration(error, at, installNamespace, complete))
+    if (!(isPartial && error.isTransient))
+      findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
   const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]
   for (const { object, field, text } of warnings) {
-    const manifest = at({ ...object, namespace: installNamespace })
-    findings.push(finding("warning", manifest, installNamespace, field, text, object, specPath(field)))
+    const manifest = findManifest({ ...object, namespace: installNamespace })
+    findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
   }
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
@@ -106,33 +107,33 @@ export function checkManifests(
     mode,
     resources: manifests.filter(({ object }) => isMetalLBResource(object)).length,
     unrendered: unrendered.length,
-    findings: findings.toSorted(inFileOrder),
+    findings: findings.toSorted(compareByLocation),
   }
 }
 
-function ofConfiguration(
+function toConfigurationFinding(
   error: ValidationError,
-  at: (id: ObjectId) => ObjectWithSource | undefined,
+  findManifest: (id: ObjectId) => ObjectWithSource | undefined,
   installNamespace: string,
-  complete: boolean,
+  isComplete: boolean,
 ): ManifestFinding {
   const { object, field, text, isTransient = false, other } = error
-  const missing = isTransient && !complete
-  const hint = missing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
+  const isMissing = isTransient && !isComplete
+  const hint = isMissing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
   // Secrets are seldom stored with the manifests.
-  const ofSecret = field === "passwordSecret" || field === "metadata.annotations"
-  const severity = missing && ofSecret ? "warning" : "error"
-  const located = at({ ...object, namespace: installNamespace })
+  const isSecretReference = field === "passwordSecret" || field === "metadata.annotations"
+  const severity = isMissing && isSecretReference ? "warning" : "error"
+  const located = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
-    return finding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, specPath(field))
+    return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
   // Report a conflict on the object that is in a file, because the user is editing that one.
-  const second = at({ kind: object.kind, namespace: installNamespace, name: other })
+  const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =
     located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
   const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
-  const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.lineOf(specPath(field))}`
+  const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.findLine(toFieldPath(field))}`
   const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
-  return finding(severity, first, installNamespace, field ?? "", both, object, specPath(field))
+  return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
 }
 
 /**
@@ -151,12 +152,12 @@ function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: stri
   })
 }
 
-function specPath(field = ""): string {
+function toFieldPath(field = ""): string {
   if (field === "name") return "metadata.name"
   return field === "" || field.startsWith("metadata.") ? field : `spec.${field}`
 }
 
-function finding(
+function createFinding(
   severity: ManifestFinding["severity"],
   manifest: ObjectWithSource | undefined,
   installNamespace: string,
@@ -172,7 +173,7 @@ function finding(
   return omitUndefined({
     severity,
     file,
-    line: file === undefined ? undefined : (manifest?.lineOf(path) ?? 1),
+    line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
     object: id && formatObjectId(id),
     field: field === "" ? undefined : path,
     text,
@@ -191,7 +192,7 @@ function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): bo
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
 }
 
-function inFileOrder(a: ManifestFinding, b: ManifestFinding): number {
+function compareByLocation(a: ManifestFinding, b: ManifestFinding): number {
   const [fileA = "", fileB = ""] = [a.file, b.file]
   return fileA === fileB ? (a.line ?? 0) - (b.line ?? 0) : fileA < fileB ? -1 : 1
 }

@@ -69,9 +69,9 @@ export async function listClusterObjects(
 ): Promise<ClusterObjects> {
   const { essential, useful: optional } = listCollectionsToRead(installNamespace, parts)
   const useful = [...optional, ...more]
-  const all = (collections: readonly Collection[]) =>
-    Promise.all(collections.map((one) => listCollection(cluster, one)))
-  const [needed, others] = await Promise.all([all(essential), all(useful)])
+  const listAll = (collections: readonly Collection[]) =>
+    Promise.all(collections.map((collection) => listCollection(cluster, collection)))
+  const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
   // Name every missing right at once. Other failures usually share one cause.

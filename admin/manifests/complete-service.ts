@@ -12,33 +12,36 @@ import type { ObjectSet } from "./objects.ts"
 export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
 
 /**
- * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `certain` is false if
+ * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `isCertain` is false if
  * single-stack is only assumed.
  */
 export function inferClusterFamilies(objects: ObjectSet): {
   readonly families: ClusterIpFamilies
-  readonly certain: boolean
+  readonly isCertain: boolean
 } {
   const all = [...objects.values()]
-  const of = (wanted: string) => all.filter(({ kind }) => kind === wanted)
-  const services = of("Service")
+  const listKind = (wanted: string) => all.filter(({ kind }) => kind === wanted)
+  const services = listKind("Service")
   const own = services.find((service) => asString(getObjectAt(service, "metadata")["name"]) === "kubernetes")
-  const ranges = of("ServiceCIDR").flatMap((object) => asStringArray(getObjectAt(object, "spec")["cidrs"]))
-  const networks = of("Node").flatMap((object) => asStringArray(getObjectAt(object, "spec")["podCIDRs"]))
-  const candidates = [...[own, ...services].map((service) => clusterIPs(service)[0] ?? ""), ...ranges, ...networks]
-  const primary = candidates.map(familyOf).find((family) => family !== undefined) ?? "IPv4"
+  const ranges = listKind("ServiceCIDR").flatMap((object) => asStringArray(getObjectAt(object, "spec")["cidrs"]))
+  const networks = listKind("Node").flatMap((object) => asStringArray(getObjectAt(object, "spec")["podCIDRs"]))
+  const candidates = [...[own, ...services].map((service) => listClusterIps(service)[0] ?? ""), ...ranges, ...networks]
+  const primary = candidates.map(getFamily).find((family) => family !== undefined) ?? "IPv4"
   const other = primary === "IPv4" ? "IPv6" : "IPv4"
-  const shown = [...services.flatMap(clusterIPs), ...ranges, ...(ranges.length > 0 ? [] : networks)]
-  const both = shown.some((text) => familyOf(text) === other)
-  return { families: both ? [primary, other] : [primary], certain: both || ranges.length + networks.length > 0 }
+  const shown = [...services.flatMap(listClusterIps), ...ranges, ...(ranges.length > 0 ? [] : networks)]
+  const isDualStack = shown.some((text) => getFamily(text) === other)
+  return {
+    families: isDualStack ? [primary, other] : [primary],
+    isCertain: isDualStack || ranges.length + networks.length > 0,
+  }
 }
 
-const clusterIPs = (service: JsonObject | undefined): readonly string[] => {
+const listClusterIps = (service: JsonObject | undefined): readonly string[] => {
   const { clusterIPs, clusterIP } = getObjectAt(service, "spec")
   const all = asStringArray(clusterIPs)
   return all.length > 0 || typeof clusterIP !== "string" ? all : [clusterIP]
 }
-const familyOf = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
+const getFamily = (ip: string) => (ip.includes(":") ? "IPv6" : ip.includes(".") ? "IPv4" : undefined)
 
 /**
  * Applies the API server's defaults that affect a Service's addresses, and clears the load balancer status of other
@@ -53,15 +56,15 @@ export function applyServiceDefaults(
   const spec = { ipFamilyPolicy, ipFamilies: familiesBefore, ...getObjectAt(service, "spec") } as JsonObject
   const type = asString(spec["type"]) || "ClusterIP"
   const status = type === "LoadBalancer" ? service["status"] : { ...getObjectAt(service, "status"), loadBalancer: {} }
-  const existingIPs = clusterIPs(service)
+  const existingIPs = listClusterIps(service)
   if (type === "ExternalName" || existingIPs.includes("None")) return { ...service, spec: { ...spec, type }, status }
   const policy = asString(spec["ipFamilyPolicy"]) || "SingleStack"
   const named = asStringArray(spec["ipFamilies"])
-  const [first = families[0]] = named.length > 0 ? named : existingIPs.flatMap((ip) => familyOf(ip) ?? [])
+  const [first = families[0]] = named.length > 0 ? named : existingIPs.flatMap((ip) => getFamily(ip) ?? [])
   const second = named[1] ?? (first === "IPv4" ? "IPv6" : "IPv4")
-  const two = policy === "RequireDualStack" || (policy === "PreferDualStack" && families.length === 2)
-  const ipFamilies = two ? [first, second] : [first]
-  const ips = ipFamilies.map((family) => existingIPs.find((ip) => familyOf(ip) === family) ?? ipOf(family))
+  const isDualStack = policy === "RequireDualStack" || (policy === "PreferDualStack" && families.length === 2)
+  const ipFamilies = isDualStack ? [first, second] : [first]
+  const ips = ipFamilies.map((family) => existingIPs.find((ip) => getFamily(ip) === family) ?? getPlaceholderIp(family))
   return {
     ...service,
     spec: {
@@ -79,4 +82,4 @@ export function applyServiceDefaults(
 }
 
 /** Returns a stand-in for a cluster IP that is not assigned yet. Only its family matters. */
-const ipOf = (family: string): string => (family === "IPv6" ? "::" : "0.0.0.0")
+const getPlaceholderIp = (family: string): string => (family === "IPv6" ? "::" : "0.0.0.0")

@@ -36,14 +36,14 @@ export interface ClusterFacts {
 }
 
 /** Converts API objects to facts, with the same code as the daemons. */
-export function buildClusterFacts(objects: ObjectSet, installNamespace: string, withSecrets = false): ClusterFacts {
+export function buildClusterFacts(objects: ObjectSet, installNamespace: string, includesSecrets = false): ClusterFacts {
   const services = new Map<ServiceKey, ServiceFacts>()
   const endpoints = new Map<ServiceKey, Endpoint[]>()
   const nodes = new Map<string, NodeFacts>()
   const namespaces: NamespaceFacts[] = []
   const secrets: SecretFacts[] = []
   const speakers = new Set<string>()
-  const secret = createSecretReader()
+  const readSecret = createSecretReader()
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
@@ -54,18 +54,18 @@ export function buildClusterFacts(objects: ObjectSet, installNamespace: string, 
       if (slice) endpoints.set(slice.service, [...(endpoints.get(slice.service) ?? []), ...slice.endpoints])
     } else if (kind === "Node") nodes.set(name, toNodeFacts(object))
     else if (kind === "Namespace") namespaces.push(toNamespaceFacts(object))
-    else if (kind === "Secret" && namespace === installNamespace) secrets.push(secret(encoded(object)))
+    else if (kind === "Secret" && namespace === installNamespace) secrets.push(readSecret(encodePassword(object)))
     else if (kind === "Pod" && namespace === installNamespace && isSpeaker(object))
       speakers.add(asString(getObjectAt(object, "spec")["nodeName"]))
   }
-  const { configuration, unreadable } = resources(objects, installNamespace)
+  const { configuration, unreadable } = readResources(objects, installNamespace)
   return {
     services,
     endpoints: new Map([...endpoints].map(([key, all]) => [key, { key, endpoints: all }])),
     nodes,
     configuration: omitUndefined({
       ...configuration,
-      passwordSecrets: withSecrets ? secrets : undefined,
+      passwordSecrets: includesSecrets ? secrets : undefined,
       nodes: [...nodes.values()],
       namespaces,
     }),
@@ -77,7 +77,7 @@ export function buildClusterFacts(objects: ObjectSet, installNamespace: string, 
 
 type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">
 
-function resources(objects: ObjectSet, installNamespace: string) {
+function readResources(objects: ObjectSet, installNamespace: string) {
   const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
   const found: Record<string, ResourceFacts[]> = {}
   for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
@@ -104,7 +104,7 @@ function isSpeaker(pod: JsonObject): boolean {
 }
 
 /** Moves a password from `stringData` to `data`, as the API server does. */
-function encoded(secret: JsonObject): JsonObject {
+function encodePassword(secret: JsonObject): JsonObject {
   const { password } = getObjectAt(secret, "stringData")
   if (typeof password !== "string" && password !== null) return secret
   return {

@@ -4,7 +4,7 @@ import { readPodFlag } from "../connect/pods.ts"
 /** Returns the controller's `--lb-class` from its Pod or Deployment, or an empty string if it has none or is not found. */
 export function findLoadBalancerClass(objects: Iterable<JsonObject>, installNamespace: string): string {
   return (
-    containersIn(objects, installNamespace, "controller").flatMap(
+    listDaemonContainers(objects, installNamespace, "controller").flatMap(
       (container) => readPodFlag(container, "lb-class") ?? [],
     )[0] ?? ""
   )
@@ -12,13 +12,13 @@ export function findLoadBalancerClass(objects: Iterable<JsonObject>, installName
 
 /** Returns true if a speaker Pod or DaemonSet in the namespace has `--ignore-exclude-lb`. */
 export const ignoresExcludeLabel = (objects: Iterable<JsonObject>, installNamespace: string): boolean =>
-  containersIn(objects, installNamespace, "speaker").some(({ command, args }) =>
+  listDaemonContainers(objects, installNamespace, "speaker").some(({ command, args }) =>
     [...asStringArray(command), ...asStringArray(args)].some((word) =>
       /^--?ignore-exclude-lb(=(1|t|true))?$/i.test(word),
     ),
   )
 
-function containersIn(
+function listDaemonContainers(
   objects: Iterable<JsonObject>,
   installNamespace: string,
   component: string,

@@ -23,7 +23,7 @@ export interface Manifest {
   readonly file: string
   readonly object: JsonObject
   /** Returns the line of a field such as `spec.addresses[0]`, or of its closest existing parent. */
-  readonly lineOf: (path: string) => number
+  readonly findLine: (path: string) => number
 }
 
 /** An error at a line of a file. Lines start at 1. */
@@ -57,26 +57,26 @@ export function parseManifests(sources: readonly ManifestSource[]): ParsedManife
   return { manifests, errors }
 }
 
-type Lines = (path: string) => number
+type LineFinder = (path: string) => number
 
 function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
-  const add = (value: unknown, lineOf: Lines) => {
-    if (isJsonPatch(value)) errors.push({ file, line: lineOf(""), text: patchDocumentMessage })
+  const add = (value: unknown, findLine: LineFinder) => {
+    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: patchDocumentMessage })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({
         file,
         object: { apiVersion: "kustomize.config.k8s.io/v1beta1", kind: "Kustomization", ...value },
-        lineOf,
+        findLine,
       })
-    else if (manifests.length < maxObjects) addObject(file, value, lineOf, manifests, errors)
+    else if (manifests.length < maxObjects) addObject(file, value, findLine, manifests, errors)
     else if (manifests.length === maxObjects && errors.at(-1)?.file !== file)
-      errors.push({ file, line: lineOf(""), text: `only the first ${maxObjects} objects are read` })
+      errors.push({ file, line: findLine(""), text: `only the first ${maxObjects} objects are read` })
   }
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = /^\s*[{[]/.test(text) ? parseJson(text) : undefined
   if (json !== undefined) {
-    let lines: Lines | undefined
-    return add(json, (path) => (lines ??= linesOfJson(text))(path))
+    let findLine: LineFinder | undefined
+    return add(json, (path) => (findLine ??= createJsonLineFinder(text))(path))
   }
   const counter = new LineCounter()
   // Omit source excerpts from errors, because they may contain a password.
@@ -96,16 +96,16 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       errors.push({
         file,
         line: counter.linePos(syntaxError.pos[0]).line,
-        text: `not YAML: ${firstLine(syntaxError.message)}`,
+        text: `not YAML: ${getFirstLine(syntaxError.message)}`,
       })
       continue
     }
-    const lineOf = linesOf(document, counter)
+    const findLine = createLineFinder(document, counter)
     try {
       const value: unknown = document.toJS({ maxAliasCount: 1000 })
-      if (value !== null && value !== undefined) add(value, lineOf)
+      if (value !== null && value !== undefined) add(value, findLine)
     } catch {
-      errors.push({ file, line: lineOf(""), text: "too many YAML aliases" })
+      errors.push({ file, line: findLine(""), text: "too many YAML aliases" })
     }
   }
 }
@@ -120,7 +120,7 @@ function hasMapAsKey(document: Document): boolean {
 const isJsonPatch = (value: unknown): boolean =>
   Array.isArray(value) && value.length > 0 && value.every((item) => isObject(item) && "op" in item && "path" in item)
 
-const firstLine = (message: string): string => message.split("\n")[0] ?? message
+const getFirstLine = (message: string): string => message.split("\n")[0] ?? message
 
 /** Reads `yes`, `no`, `on` and `off` as booleans, as kubectl does (YAML 1.1). */
 const customTags = (tags: Tags): Tags => [
@@ -133,8 +133,14 @@ const customTags = (tags: Tags): Tags => [
   ...tags,
 ]
 
-function addObject(file: string, value: unknown, lineOf: Lines, manifests: Manifest[], errors: FileError[]): void {
-  const addError = (text: string) => void errors.push({ file, line: lineOf(""), text })
+function addObject(
+  file: string,
+  value: unknown,
+  findLine: LineFinder,
+  manifests: Manifest[],
+  errors: FileError[],
+): void {
+  const addError = (text: string) => void errors.push({ file, line: findLine(""), text })
   if (!isObject(value)) return addError("the document is not an object")
   const { apiVersion, kind, items } = value
   if (typeof kind !== "string" || kind === "") return addError("the object has no kind")
@@ -144,30 +150,30 @@ function addObject(file: string, value: unknown, lineOf: Lines, manifests: Manif
       // Items of a typed list inherit its kind and version.
       const whole =
         isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -"List".length), ...item } : item
-      addObject(file, whole, (path) => lineOf(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, errors)
+      addObject(file, whole, (path) => findLine(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, errors)
     }
     return
   }
-  manifests.push({ file, object: value, lineOf })
+  manifests.push({ file, object: value, findLine })
 }
 
-function linesOfJson(text: string): Lines {
+function createJsonLineFinder(text: string): LineFinder {
   const lineCounter = new LineCounter()
-  return linesOf(parseDocument(text, { lineCounter, prettyErrors: false }), lineCounter)
+  return createLineFinder(parseDocument(text, { lineCounter, prettyErrors: false }), lineCounter)
 }
 
-function linesOf({ contents, range }: Document.Parsed, counter: LineCounter): Lines {
-  return (path) => Math.max(1, counter.linePos(offsetOf(contents, path) ?? range[0]).line)
+function createLineFinder({ contents, range }: Document.Parsed, counter: LineCounter): LineFinder {
+  return (path) => Math.max(1, counter.linePos(findOffset(contents, path) ?? range[0]).line)
 }
 
 /** Returns the offset of the deepest existing key on the path. */
-function offsetOf(node: Node | null, path: string): number | undefined {
+function findOffset(node: Node | null, path: string): number | undefined {
   if (path === "") return node?.range?.[0]
   if (isSeq(node)) {
     const [step, index] = /^\[(\d+)\]\.?/.exec(path) ?? []
     const item = node.items[Number(index)] as Node | null | undefined
     if (step === undefined || item === undefined) return undefined
-    return offsetOf(item, path.slice(step.length)) ?? item?.range?.[0]
+    return findOffset(item, path.slice(step.length)) ?? item?.range?.[0]
   }
   if (!isMap(node)) return undefined
   for (const { key, value } of node.items) {
@@ -177,7 +183,7 @@ function offsetOf(node: Node | null, path: string): number | undefined {
     const rest = path.slice(name.length)
     if (!path.startsWith(name) || !/^(?:$|\.|\[)/.test(rest)) continue
     const below = rest.replace(/^\./, "")
-    return (below === "" ? undefined : offsetOf(value as Node | null, below)) ?? key.range?.[0]
+    return (below === "" ? undefined : findOffset(value as Node | null, below)) ?? key.range?.[0]
   }
   return undefined
 }

@@ -39,9 +39,9 @@ export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatu
   const announced = new Map<ServiceKey, ReportedAnnouncements>()
   for (const object of objects) {
     const { kind } = object
-    if (kind === "BGPSessionState") sessions.push(sessionIn(getObjectAt(object, "status")))
+    if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
     else if (kind === "ServiceL2Status" || kind === "ServiceBGPStatus") {
-      const { key, reported } = announcementIn(object)
+      const { key, reported } = readAnnouncement(object)
       const others = announced.get(key)
       announced.set(key, others === undefined ? reported : mergeAnnouncements(others, reported))
     }
@@ -57,7 +57,7 @@ interface ServiceEntry {
 /** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
 const known = new WeakMap<JsonObject, ServiceEntry>()
 
-function announcementIn(object: JsonObject): ServiceEntry {
+function readAnnouncement(object: JsonObject): ServiceEntry {
   const before = known.get(object)
   if (before !== undefined) return before
   const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
@@ -66,9 +66,9 @@ function announcementIn(object: JsonObject): ServiceEntry {
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
       : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
-  const one = { key: `${asString(serviceNamespace)}/${asString(serviceName)}`, reported }
-  known.set(object, one)
-  return one
+  const entry = { key: `${asString(serviceNamespace)}/${asString(serviceName)}`, reported }
+  known.set(object, entry)
+  return entry
 }
 
 const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
@@ -76,7 +76,7 @@ const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements):
   bgp: [...a.bgp, ...b.bgp],
 })
 
-const sessionIn = (status: JsonObject): ReportedSession => ({
+const readSession = (status: JsonObject): ReportedSession => ({
   node: asString(status["node"]),
   peer: asString(status["peerName"]),
   address: asString(status["peer"]),

@@ -12,10 +12,10 @@ const maxFiles = 10_000
  * Reads files and directories as `kubectl -f` does. `-` is standard input.
  * @throws {UserError} if a path cannot be read or a size limit is exceeded.
  */
-export async function readManifestSources(paths: readonly string[], recursive: boolean): Promise<ManifestSource[]> {
+export async function readManifestSources(paths: readonly string[], isRecursive: boolean): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = []
   let left = maxBytes
-  for (const file of paths.flatMap((argument) => filesOf(argument, recursive))) {
+  for (const file of paths.flatMap((argument) => listFiles(argument, isRecursive))) {
     const name = file === "-" ? "standard input" : file
     const text = file === "-" ? await readStandardInput(left) : readOrThrow(name, () => fs.readFileSync(file, "utf8"))
     left -= Buffer.byteLength(text)
@@ -30,8 +30,8 @@ export async function readManifestSources(paths: readonly string[], recursive: b
  * Reads, parses and classifies manifests. A kustomization in a file's directory or its parent shows whether the file is a patch.
  * @throws {UserError} if a file cannot be read.
  */
-export async function loadManifests(paths: readonly string[], recursive: boolean): Promise<ClassifiedManifests> {
-  const sources = await readManifestSources(paths, recursive)
+export async function loadManifests(paths: readonly string[], isRecursive: boolean): Promise<ClassifiedManifests> {
+  const sources = await readManifestSources(paths, isRecursive)
   const candidates = sources.flatMap(({ name }) =>
     ["kustomization.yaml", "kustomization.yml", "../kustomization.yaml"].map((file) =>
       path.join(path.dirname(name), file),
@@ -63,10 +63,10 @@ async function readStandardInput(limitBytes: number): Promise<string> {
   return Buffer.concat(chunks).toString("utf8")
 }
 
-function filesOf(argument: string, recursive: boolean): readonly string[] {
+function listFiles(argument: string, isRecursive: boolean): readonly string[] {
   if (argument === "-") return [argument]
   if (!readOrThrow(argument, () => fs.statSync(argument)).isDirectory()) return [argument]
-  const inside = readOrThrow(argument, () => fs.readdirSync(argument, { withFileTypes: true, recursive }))
+  const inside = readOrThrow(argument, () => fs.readdirSync(argument, { withFileTypes: true, recursive: isRecursive }))
   const files = inside
     .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
     .map((entry) => path.join(entry.parentPath, entry.name))

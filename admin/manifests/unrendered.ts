@@ -43,23 +43,25 @@ export function classifyManifests(
   nearby: readonly Manifest[] = [],
 ): ClassifiedManifests {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
-  const patchFiles = new Set(kustomizations.flatMap((one) => listedFiles(one, "patches", "patchesStrategicMerge")))
+  const patchFiles = new Set(
+    kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
+  )
   const complete: Manifest[] = []
   const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
-    const { file, object, lineOf } = manifest
+    const { file, object, findLine } = manifest
     const schemaErrors = checkObject(object).errors
     const skip = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
       const errors = schemaErrors
         .filter((error) => !isRepaired(error))
-        .map((error) => ({ file, line: lineOf(error.path), text: `${error.path}: ${error.text}` }))
-      unrendered.push({ file, line: lineOf(field), text, errors })
+        .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
+      unrendered.push({ file, line: findLine(field), text, errors })
     }
     const isPatch =
       patchFiles.has(path.resolve(file)) ||
       "$patch" in object ||
       (/patch/i.test(path.basename(file)) && schemaErrors.some(({ text }) => text.startsWith("Required value")))
-    const variables = variablesIn(object)
+    const variables = findVariables(object)
     const [first] = variables
     if (isKustomization(manifest)) {
       if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
@@ -82,14 +84,16 @@ const isKustomization = ({ object }: Manifest): boolean =>
   asString(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
 /** Returns the absolute paths in these lists of a kustomization. */
-const listedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
+const listReferencedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
   asStringArray(
     lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),
   ).map((name) => path.resolve(path.dirname(file), name))
 
 /** Applies the namespace of the manifest's kustomization, which overrides the manifest's own. */
 function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Manifest[]): Manifest {
-  const parent = kustomizations.find((one) => listedFiles(one, "resources").includes(path.resolve(manifest.file)))
+  const parent = kustomizations.find((kustomization) =>
+    listReferencedFiles(kustomization, "resources").includes(path.resolve(manifest.file)),
+  )
   const namespace = asString(parent?.object["namespace"])
   if (namespace === "" || variablePattern.test(namespace)) return manifest
   return {
@@ -102,14 +106,14 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
  * Finds variables in the fields that the load balancer reads. `name` is absent for a template expression. A password may
  * contain any characters, and is skipped.
  */
-function variablesIn(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
+function findVariables(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []
   const { name, namespace, annotations } = getObjectAt(object, "metadata")
   const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
   const ownAnnotations = Object.entries(getObjectAt(annotations)).filter(([key]) =>
     prefixes.some((prefix) => key.startsWith(prefix)),
   )
-  function search(value: unknown, field: string): ReturnType<typeof variablesIn> {
+  function search(value: unknown, field: string): ReturnType<typeof findVariables> {
     if (Array.isArray(value)) return value.flatMap((item, index) => search(item, `${field}[${index}]`))
     if (isObject(value)) return Object.entries(value).flatMap(([key, inner]) => search(inner, `${field}.${key}`))
     if (field === "spec.password") return []

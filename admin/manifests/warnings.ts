@@ -40,13 +40,13 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
         yield { object: { kind: "BGPAdvertisement", name }, field: `peers[${index}]`, text }
       }
   for (const { name, labels } of facts.pools) {
-    const announced = advertisements.some(
+    const isAdvertised = advertisements.some(
       ({ spec }) =>
         selectsAllPools(spec) ||
         (spec.ipAddressPools ?? []).includes(name) ||
         matchesAnySelector(spec.ipAddressPoolSelectors ?? [], labels),
     )
-    if (!announced) {
+    if (!isAdvertised) {
       const text = "no advertisement selects this pool, so its addresses are assigned but not reachable"
       yield { object: { kind: "IPAddressPool", name }, field: "", text }
     }

@@ -56,14 +56,14 @@ export class AllocationSimulator {
 
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
-    const dataOf = (name: string) =>
+    const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // After an import, the duration is missing until the controller has written the ConfigMap.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = dataOf(retentionConfigMap)
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
     this.#options = options
     this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
     this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
-    for (const [address, mac] of decodeProbeConflicts(dataOf(probeConfigMap)))
+    for (const [address, mac] of decodeProbeConflicts(readConfigMap(probeConfigMap)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
     this.#queue = new ReconcileQueue(this.#reservations.retention)
   }

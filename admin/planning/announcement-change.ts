@@ -26,8 +26,8 @@ export interface PlannedRoute {
 
 /** Compares the announcements of one Service before and after a change, and gives the reasons for each difference. */
 export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAnnouncers): AnnouncementChange {
-  const starts = without(after.bgp, before.bgp)
-  const stops = without(before.bgp, after.bgp)
+  const starts = subtractRoutes(after.bgp, before.bgp)
+  const stops = subtractRoutes(before.bgp, after.bgp)
   const [oldLeader, newLeader] = [before.layer2?.node, after.layer2?.node]
   const hasMoved = oldLeader !== newLeader
   const changed = new Set([...starts, ...stops].map(({ node }) => node))
@@ -43,7 +43,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
       stops: groupRoutes(stops),
       reasons: deduplicate(
         [...changed].flatMap(
-          (node) => serviceReasons(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
+          (node) => describeRejection(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
         ),
       ),
     },
@@ -53,11 +53,11 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
 type Routes = ServiceAnnouncers["bgp"]
 
 /** Returns the routes that are not in `others`, compared per peer. */
-const without = (routes: Routes, others: Routes): Routes => {
-  const key = ({ node, prefix }: Routes[number], peer: string) => `${node} ${prefix} ${peer}`
-  const known = new Set(others.flatMap((route) => route.peers.map((peer) => key(route, peer))))
+const subtractRoutes = (routes: Routes, others: Routes): Routes => {
+  const toKey = ({ node, prefix }: Routes[number], peer: string) => `${node} ${prefix} ${peer}`
+  const known = new Set(others.flatMap((route) => route.peers.map((peer) => toKey(route, peer))))
   return routes.flatMap((route) => {
-    const peers = route.peers.filter((peer) => !known.has(key(route, peer)))
+    const peers = route.peers.filter((peer) => !known.has(toKey(route, peer)))
     return peers.length === 0 ? [] : [{ ...route, peers }]
   })
 }
@@ -76,13 +76,13 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
     reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
   return deduplicate(
     [...after.verdicts.keys()].flatMap(
-      (node) => serviceReasons(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
+      (node) => describeRejection(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }
 
 /** Returns the reasons if the Service was rejected before any protocol was considered. */
-function serviceReasons({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
+function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined

@@ -22,7 +22,7 @@ import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an address, and therefore a layer 2 election, with a Service. */
-  readonly sharersOf: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
+  readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /** The configuration without node filtering. Absent if none is valid. */
   readonly clusterWide?: ConfigurationSnapshot
   /** Errors in the latest resources, for all nodes. */
@@ -42,36 +42,36 @@ export function compileActiveConfiguration(
 ): ActiveConfiguration {
   const snapshots = new Map<string, ConfigurationSnapshot>()
   const { peers, bgpAdvertisements } = facts.configuration
-  const differs = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
+  const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
   const everywhere = compileConfiguration(facts.configuration, { namespace })
   const validSubset =
     everywhere.ok || before !== undefined ? undefined : compileValidSubset(facts.configuration, namespace)
   for (const nodeName of facts.nodes.keys()) {
-    const compiled = differs ? compileConfiguration(facts.configuration, { nodeName, namespace }) : everywhere
+    const compiled = variesByNode ? compileConfiguration(facts.configuration, { nodeName, namespace }) : everywhere
     const snapshot = compiled.ok ? compiled.value : (before?.snapshots.get(nodeName) ?? validSubset?.snapshot)
     if (snapshot !== undefined) snapshots.set(nodeName, snapshot)
   }
   return omitUndefined({
     snapshots,
     ignoresExcludeLabel: facts.ignoresExcludeLabel,
-    sharersOf: sharersIn(facts),
+    listSharers: createSharerLookup(facts),
     clusterWide: everywhere.ok ? everywhere.value : (before?.clusterWide ?? validSubset?.snapshot),
     errors: everywhere.ok ? [] : everywhere.error,
     omitted: validSubset?.without,
   })
 }
 
-function sharersIn({ services, endpoints }: ClusterFacts): ActiveConfiguration["sharersOf"] {
-  const addressesOf = (service: ServiceFacts | undefined) =>
+function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveConfiguration["listSharers"] {
+  const listAddresses = (service: ServiceFacts | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
   const byAddress = new NameIndex<Ip>()
-  for (const [key, service] of services) byAddress.update(key, [], addressesOf(service))
+  for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
   return (own) =>
     [
       ...findSharingServices(
-        addressesOf(own),
+        listAddresses(own),
         (ip) => byAddress.get(ip),
-        (key) => addressesOf(services.get(key)),
+        (key) => listAddresses(services.get(key)),
       ),
     ].flatMap((key) => {
       const service = services.get(key)
@@ -117,40 +117,40 @@ export interface SpeakerContext {
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
- * Computes which nodes announce a Service. Unless `inFull` is set, the election runs only once, and the other nodes'
+ * Computes which nodes announce a Service. Unless `electsOnEveryNode` is set, the election runs only once, and the other nodes'
  * layer 2 verdicts stay undecided.
  */
 export function predictAnnouncements(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  { snapshots, sharersOf, ignoresExcludeLabel }: ActiveConfiguration,
+  { snapshots, listSharers, ignoresExcludeLabel }: ActiveConfiguration,
   speakerContext: SpeakerContext,
-  inFull = false,
+  electsOnEveryNode = false,
 ): ServiceAnnouncers {
   const verdicts = new Map<string, ServiceVerdict>()
   const bgp: ServiceAnnouncers["bgp"][number][] = []
   let leader: string | undefined
   let layer2: ServiceAnnouncers["layer2"]
-  const speakers = speakerNodes(speakerContext, snapshots)
-  const group = [{ service, endpoints }, ...sharersOf(service)]
+  const speakers = listSpeakerNodes(speakerContext, snapshots)
+  const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: ClusterView) =>
     decideService(service, endpoints, on, {
       shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
     })
-  const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, elect: boolean) =>
-    speakerContext.live?.verdict(nodeName, service.key) ??
-    decide(view(nodeName, snapshot, speakerContext, elect, ignoresExcludeLabel))
+  const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, shouldElect: boolean) =>
+    speakerContext.live?.getVerdict(nodeName, service.key) ??
+    decide(buildClusterView(nodeName, snapshot, speakerContext, shouldElect, ignoresExcludeLabel))
   for (const node of speakers) {
     const snapshot = snapshots.get(node)
     if (snapshot === undefined) continue
-    const verdict = decideOn(node, snapshot, inFull || leader === undefined || leader === node)
+    const verdict = decideOn(node, snapshot, electsOnEveryNode || leader === undefined || leader === node)
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
     leader ??= listCandidates(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
-      const active = speakerContext.live?.peers(node) ?? peersFor(snapshot, speakerContext.nodes.get(node))
+      const active = speakerContext.live?.getPeers(node) ?? listNodePeers(snapshot, speakerContext.nodes.get(node))
       // An advertisement without a list of peers selects all of them.
       const selected = active.filter((name) => peers.length === 0 || peers.includes(name))
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
@@ -170,7 +170,7 @@ export function predictAnnouncements(
 }
 
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
-function speakerNodes(
+function listSpeakerNodes(
   { nodes, speakers, live }: SpeakerContext,
   snapshots: ActiveConfiguration["snapshots"],
 ): readonly string[] {
@@ -178,11 +178,11 @@ function speakerNodes(
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
 }
 
-function view(
+function buildClusterView(
   nodeName: string,
   snapshot: ConfigurationSnapshot,
   speakerContext: SpeakerContext,
-  elect: boolean,
+  shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
 ): ClusterView {
   const { nodes, loadBalancerClass, live } = speakerContext
@@ -191,14 +191,14 @@ function view(
     nodeName,
     snapshot,
     nodes,
-    speakers: elect ? speakers : "unknown",
+    speakers: shouldElect ? speakers : "unknown",
     loadBalancerClass: loadBalancerClass || undefined,
     ignoreExcludeLoadBalancer,
   })
 }
 
 /** Returns the names of the BGPPeers that select the node. */
-const peersFor = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
+const listNodePeers = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
   snapshot.peers
     .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

@@ -208,7 +208,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
   return order.map((pool) => {
     const refusals = reasons.filter((reason) => reason.kind === "pool-skipped" && reason.pool === pool.name)
     const refused = checkPoolAccess(pool, service)
-    const result = (): string => {
+    const describeResult = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
         return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodText[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
@@ -225,7 +225,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
       if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`
       return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
     }
-    return { pool: pool.name, result: result() }
+    return { pool: pool.name, result: describeResult() }
   })
 }
 
@@ -258,17 +258,20 @@ function explainAnnouncements(
     election,
     nodes: [
       ...[...verdicts].map(([node, verdict]): NodeExplanation => {
-        const leads = node === layer2?.node
+        const isLeader = node === layer2?.node
         const own = bgp.filter((route) => route.node === node)
-        const down = own.length === 0 ? [] : downSessions(reported, node, own)
+        const down = own.length === 0 ? [] : listDownSessions(reported, node, own)
         return {
           node,
-          layer2: { announces: leads, reasons: describeLayer2Reasons(verdict, leads, layer2?.node) },
+          layer2: { announces: isLeader, reasons: describeLayer2Reasons(verdict, isLeader, layer2?.node) },
           bgp: {
-            announces: own.some(({ peers }) => peers.some((peer) => !down.some((one) => one.peer === peer))),
+            announces: own.some(({ peers }) => peers.some((peer) => !down.some((session) => session.peer === peer))),
             reasons:
               own.length > 0
-                ? [...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`), ...down.map(downText)]
+                ? [
+                    ...own.map(({ prefix, peers }) => `${prefix} to ${peers.join(", ")}`),
+                    ...down.map(describeDownSession),
+                  ]
                 : describeBgpReasons(verdict, active.snapshots.get(node)?.peers.length ?? 0),
           },
         }
@@ -286,25 +289,30 @@ function explainAnnouncements(
 }
 
 /** Returns the sessions for these routes that are reported as not established. */
-const downSessions = (
+const listDownSessions = (
   { sessions }: ReportedStatus,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
 ): readonly ReportedSession[] =>
   sessions.filter(
-    (one) => one.node === node && !isSessionUp(one.state) && routes.some(({ peers }) => peers.includes(one.peer)),
+    (session) =>
+      session.node === node && !isSessionUp(session.state) && routes.some(({ peers }) => peers.includes(session.peer)),
   )
 
-const downText = ({ peer, state, lastError }: ReportedSession): string =>
+const describeDownSession = ({ peer, state, lastError }: ReportedSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 /** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
-function describeLayer2Reasons(verdict: ServiceVerdict, leads: boolean, leader: string | undefined): readonly string[] {
+function describeLayer2Reasons(
+  verdict: ServiceVerdict,
+  isLeader: boolean,
+  leader: string | undefined,
+): readonly string[] {
   if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
   const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
-  return leads || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
+  return isLeader || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
 }
 
 function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {

@@ -5,9 +5,9 @@ import type { ServiceKey } from "../../config/facts.ts"
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
 export interface LiveSpeakerState {
   /** Returns undefined if the node's speaker was not queried or does not know the Service. */
-  readonly verdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
+  readonly getVerdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
   /** Returns the names of the node's BGPPeers. */
-  readonly peers: (node: string) => readonly string[] | undefined
+  readonly getPeers: (node: string) => readonly string[] | undefined
   /** The live gossip members. Undefined without gossip. */
   readonly speakers: ReadonlySet<string> | undefined
 }
@@ -20,14 +20,14 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
       node,
       {
         verdicts: new Map(services.map(({ key, verdict }) => [key, verdict])),
-        peers: sessions.map(({ name }) => name),
+        getPeers: sessions.map(({ name }) => name),
       },
     ]),
   )
   const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {
-    verdict: (node, service) => byNode.get(node)?.verdicts.get(service),
-    peers: (node) => byNode.get(node)?.peers,
+    getVerdict: (node, service) => byNode.get(node)?.verdicts.get(service),
+    getPeers: (node) => byNode.get(node)?.getPeers,
     speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...byNode.keys()]),
   }
 }

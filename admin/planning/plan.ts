@@ -69,9 +69,9 @@ export interface ServiceChange {
 /** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
 export function planChanges(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
   const { installNamespace } = options
-  const now = buildClusterFacts(present, installNamespace)
+  const current = buildClusterFacts(present, installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
-  const initialErrors = allocation.start(now.services.values(), now.configuration)
+  const initialErrors = allocation.start(current.services.values(), current.configuration)
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
@@ -80,7 +80,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
     if (object["kind"] === "Service") applyService(allocation, key, object, installNamespace)
-    else refused = allocation.configure(applying.configurationAfter(key))
+    else refused = allocation.configure(applying.getConfigurationAfter(key))
     reconciles.push(
       ...allocation.settle({
         expectsPools: allocation.pools?.keys().some((name) => !existingPools?.has(name)) ?? false,
@@ -88,9 +88,9 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
     )
   }
   reconciles.push(...allocation.settle())
-  const then = buildClusterFacts(applying.objects, installNamespace)
-  const before = compileActiveConfiguration(now, installNamespace)
-  const after = compileActiveConfiguration(then, installNamespace, before)
+  const planned = buildClusterFacts(applying.objects, installNamespace)
+  const before = compileActiveConfiguration(current, installNamespace)
+  const after = compileActiveConfiguration(planned, installNamespace, before)
   const errors = [
     ...applying.errors,
     ...[...after.errors, ...refused]
@@ -106,11 +106,11 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
       )
       .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
   ]
-  const compare = createComparer(now, before, then, after, allocation, reconciles, options)
-  const keys = [...new Set([...now.services.keys(), ...then.services.keys()])].sort()
+  const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
+  const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
   const startsToWait = ({ service, addresses }: ServiceChange) =>
-    addresses.after.length === 0 && isLoadBalancer(then, service) && !isLoadBalancer(now, service)
+    addresses.after.length === 0 && isLoadBalancer(planned, service) && !isLoadBalancer(current, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
     .map((change) => withDue(change, due))
@@ -127,12 +127,12 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
       ...(before.errors.length > 0
         ? ["the current configuration is invalid, so the current announcements are unknown"]
         : []),
-      ...then.unreadable.map(
+      ...planned.unreadable.map(
         ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
-      ...(now.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
+      ...(current.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
-      ...findOrderDependence(present, now, applying, allocation, options),
+      ...findOrderDependence(present, current, applying, allocation, options),
     ],
   }
 }
@@ -145,11 +145,11 @@ interface AppliedManifests {
   readonly errors: readonly PlanError[]
   readonly notes: readonly string[]
   /** Returns the configuration after all steps up to and including `key`. */
-  readonly configurationAfter: (key: string) => ClusterFacts["configuration"]
+  readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
 function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNamespace: string): AppliedManifests {
-  const { families, certain } = inferClusterFamilies(present)
+  const { families, isCertain } = inferClusterFamilies(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
   const changes: ObjectChange[] = []
@@ -162,32 +162,33 @@ function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNam
     const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
     for (const { path, text } of schemaErrors)
       errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
-    const next = completed(applyManifest(existing, manifest), families, existing)
-    const same = existing !== undefined && isSameObject(completed(existing, families), next)
-    const change = schemaErrors.length > 0 ? "refused" : same ? "none" : existing === undefined ? "create" : "change"
+    const next = applyDefaults(applyManifest(existing, manifest), families, existing)
+    const isUnchanged = existing !== undefined && isSameObject(applyDefaults(existing, families), next)
+    const change =
+      schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
     changes.push({ object: formatObjectId(id), change })
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
-    if (!certain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
+    if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
         `${formatObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
       )
   }
-  const configures = (object: JsonObject) =>
+  const isConfiguration = (object: JsonObject) =>
     isMetalLBResource(object) || object["kind"] === "Node" || object["kind"] === "Namespace"
-  const configurationAfter = (key: string) => {
-    const at = new Map([...present].filter(([, object]) => configures(object)))
+  const getConfigurationAfter = (key: string) => {
+    const at = new Map([...present].filter(([, object]) => isConfiguration(object)))
     for (const step of steps) {
-      if (configures(step.object)) at.set(step.key, step.object)
+      if (isConfiguration(step.object)) at.set(step.key, step.object)
       if (step.key === key) break
     }
     return buildClusterFacts(at, installNamespace).configuration
   }
-  return { objects, steps, changes, errors, notes, configurationAfter }
+  return { objects, steps, changes, errors, notes, getConfigurationAfter }
 }
 
-const completed = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
+const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
 /** Applies a Service manifest to the simulation and preserves the simulated status. */
@@ -212,17 +213,21 @@ function applyService(
 
 /** Returns a function that compares a Service before and after. It returns undefined for an unmanaged Service. */
 function createComparer(
-  now: ClusterFacts,
+  current: ClusterFacts,
   before: ActiveConfiguration,
-  then: ClusterFacts,
+  planned: ClusterFacts,
   after: ActiveConfiguration,
   allocation: AllocationSimulator,
   reconciles: readonly SimulatedReconcile[],
   { loadBalancerClass }: PlanOptions,
 ): (key: ServiceKey) => ServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const speakerContext = ({ nodes, speakers }: ClusterFacts): SpeakerContext => ({ nodes, speakers, loadBalancerClass })
-  const [contextBefore, contextAfter] = [speakerContext(now), speakerContext(then)]
+  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): SpeakerContext => ({
+    nodes,
+    speakers,
+    loadBalancerClass,
+  })
+  const [contextBefore, contextAfter] = [toSpeakerContext(current), toSpeakerContext(planned)]
   const predict = (
     facts: ServiceFacts | undefined,
     endpoints: EndpointFacts | undefined,
@@ -230,45 +235,48 @@ function createComparer(
     at: SpeakerContext,
   ) => (facts === undefined ? noAnnouncements : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
-    const was = now.services.get(key)
-    const written = then.services.get(key)
+    const previous = current.services.get(key)
+    const written = planned.services.get(key)
     const facts = allocation.facts(key) ?? written
-    if (![was, facts].some((one) => one && (one.type === "LoadBalancer" || one.ingress.length > 0))) return undefined
+    if (
+      ![previous, facts].some((service) => service && (service.type === "LoadBalancer" || service.ingress.length > 0))
+    )
+      return undefined
     if ((facts?.loadBalancerClass ?? "") !== loadBalancerClass) return undefined
-    const assumed = was === undefined && !then.endpoints.has(key)
-    const endpoints = assumed ? endpointsEverywhere(key, then) : then.endpoints.get(key)
-    const old: ServiceAnnouncers = predict(was, now.endpoints.get(key), before, contextBefore)
+    const assumesEndpoints = previous === undefined && !planned.endpoints.has(key)
+    const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
+    const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
     const next: ServiceAnnouncers = predict(facts, endpoints, after, contextAfter)
     const pool = facts?.annotations[poolAnnotation]
-    const addresses = addressesOf(facts)
+    const addresses = listAddresses(facts)
     return omitUndefined({
       service: key,
       addresses: {
-        before: addressesOf(was),
+        before: listAddresses(previous),
         after: addresses,
-        reasons: reasonsOf(reconcilesByService.get(key) ?? []),
+        reasons: listReasons(reconcilesByService.get(key) ?? []),
       },
       pool,
       announcements: compareAnnouncements(old, next),
       notes:
-        assumed && addresses.length > 0
+        assumesEndpoints && addresses.length > 0
           ? ["the Service has no endpoints yet, so the plan assumes a ready endpoint on every node"]
           : [],
     })
   }
 }
 
-const addressesOf = (service: ServiceFacts | undefined): readonly string[] =>
+const listAddresses = (service: ServiceFacts | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
-const reasonsOf = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
+const listReasons = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
     verdict.reasons.map(describeAllocationReason),
   )
 }
 
-function endpointsEverywhere(key: ServiceKey, { nodes }: ClusterFacts): EndpointFacts {
+function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ClusterFacts): EndpointFacts {
   const endpoints = [...nodes.keys()].map((nodeName) => ({ nodeName, addresses: ["192.0.2.1"], ready: true }))
   return { key, endpoints }
 }
@@ -290,7 +298,7 @@ const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceCh
  */
 function findOrderDependence(
   objects: ObjectSet,
-  now: ClusterFacts,
+  current: ClusterFacts,
   applying: AppliedManifests,
   stepwise: AllocationSimulator,
   options: PlanOptions,
@@ -298,17 +306,20 @@ function findOrderDependence(
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []
   const other = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
-  other.start(now.services.values(), now.configuration)
+  other.start(current.services.values(), current.configuration)
   other.settle()
-  if (last !== undefined) other.configure(applying.configurationAfter(last.key))
+  if (last !== undefined) other.configure(applying.getConfigurationAfter(last.key))
   for (const { key, object } of applying.steps)
     if (object["kind"] === "Service") applyService(other, key, object, options.installNamespace)
   other.settle()
-  return [...new Set([...now.services.keys(), ...other.keys()])].sort().flatMap((key) => {
-    const [one, two] = [addressesOf(stepwise.facts(key)).join(", "), addressesOf(other.facts(key)).join(", ")]
-    if (one === two) return []
+  return [...new Set([...current.services.keys(), ...other.keys()])].sort().flatMap((key) => {
+    const [stepwiseAddresses, batchAddresses] = [
+      listAddresses(stepwise.facts(key)).join(", "),
+      listAddresses(other.facts(key)).join(", "),
+    ]
+    if (stepwiseAddresses === batchAddresses) return []
     return [
-      `${key} gets ${one || "no address"} if the objects are applied one by one, and ${two || "none"} if they are applied together`,
+      `${key} gets ${stepwiseAddresses || "no address"} if the objects are applied one by one, and ${batchAddresses || "none"} if they are applied together`,
     ]
   })
 }

@@ -19,9 +19,9 @@ export interface SessionView {
 export const listSessionViews = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map((session) => ({ node, session, bfd: bfd.filter((one) => watches(one, session)) }))
+    .map((session) => ({ node, session, bfd: bfd.filter((report) => monitorsPeer(report, session)) }))
 
-const watches = (bfd: BfdSessionReport, { address, transport }: SessionReport): boolean =>
+const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: SessionReport): boolean =>
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
 /** Formats a table of sessions, followed by their last errors. */
@@ -30,7 +30,7 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
   const rows = views.map(({ node, session, bfd }) => [
     node,
     session.name,
-    session.port === 179 ? session.address : withPort(session),
+    session.port === 179 ? session.address : formatHostPort(session),
     session.state,
     formatElapsed(nowMs - session.sinceMs),
     session.downs === 0 ? "-" : `${session.downs}x`,
@@ -43,40 +43,40 @@ export function describeSessions(views: readonly SessionView[], nowMs: number): 
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
-const withPort = ({ address, port }: { readonly address: string; readonly port: number }): string =>
+const formatHostPort = ({ address, port }: { readonly address: string; readonly port: number }): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
 
 /** Formats the details of one session. */
 export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
   const { name, state, sinceMs } = session
-  const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${time(sinceMs)}`, ""]
+  const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
   const items = [
     ...describePeer(session),
-    ["came up", `${times(session.ups)}, lost ${times(session.downs)}`],
+    ["came up", `${formatCount(session.ups)}, lost ${formatCount(session.downs)}`],
     ...(session.lastError === undefined ? [] : [["last error", session.lastError]]),
-    ...lastNotification(session),
+    ...describeLastNotification(session),
     [
       "prefixes",
       `${session.prefixesDesired} wanted, ${session.prefixesSent} sent${session.messages === undefined ? "" : `, ${session.updatesSent} UPDATEs`}`,
     ],
     ...describeImport(session),
     ...(session.negotiated === undefined ? [] : describeNegotiated(session.negotiated)),
-    ...several("offered", session.offered),
-    ...several("received", session.received),
+    ...describeCapabilities("offered", session.offered),
+    ...describeCapabilities("received", session.received),
     ...(session.bfd !== undefined
       ? [["BFD", session.bfd]]
       : bfd.length === 0
         ? [["BFD", "disabled"]]
-        : bfd.map((one) => ["BFD", bfdText(one, nowMs)])),
+        : bfd.map((report) => ["BFD", describeBfd(report, nowMs)])),
   ]
   lines.push(formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text])), "")
-  if (session.messages !== undefined) lines.push(messagesTable(session.messages))
+  if (session.messages !== undefined) lines.push(formatMessageCounts(session.messages))
   if (routes !== undefined) lines.push("", ...describeRoutes(routes))
   return lines.join("\n")
 }
 
-const time = (ms: number): string => new Date(ms).toISOString()
-const times = (count: number): string => (count === 1 ? "once" : `${count} times`)
+const formatTime = (ms: number): string => new Date(ms).toISOString()
+const formatCount = (count: number): string => (count === 1 ? "once" : `${count} times`)
 
 function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
@@ -86,7 +86,7 @@ function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport):
   if (device !== undefined) options.push(`interface ${device}`)
   if (vrf !== undefined) options.push(`VRF ${vrf}`)
   return [
-    ["transport", `${local === undefined ? "not connected" : withPort(local)} to ${withPort(remote)}`],
+    ["transport", `${local === undefined ? "not connected" : formatHostPort(local)} to ${formatHostPort(remote)}`],
     ["", options.join(", ")],
     ["AS numbers", `local ${myASN}, remote ${negotiated?.peerASN ?? peerASN}`],
     ...(negotiated === undefined ? [] : [["router id", negotiated.peerRouterId]]),
@@ -104,10 +104,10 @@ function describeImport({ imported }: SessionReport): string[][] {
   ]
 }
 
-function lastNotification({ lastNotification }: SessionReport): string[][] {
+function describeLastNotification({ lastNotification }: SessionReport): string[][] {
   if (lastNotification === undefined) return []
   const { direction, text, code, subcode, atMs } = lastNotification
-  return [["last NOTIFICATION", `${direction} ${time(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
+  return [["last NOTIFICATION", `${direction} ${formatTime(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
 function describeNegotiated(negotiated: NegotiatedReport): string[][] {
@@ -119,29 +119,29 @@ function describeNegotiated(negotiated: NegotiatedReport): string[][] {
   const kept = restart === undefined ? "" : `, ${restart.notifications ? "also" : "but not"} after a NOTIFICATION`
   return [
     ["timers", timers],
-    ["families", families.map(familyName).join(", ") || "none in common"],
+    ["families", families.map(formatFamily).join(", ") || "none in common"],
     [
       "negotiated",
       [
-        `4-octet AS ${yes(negotiated.fourOctetAs)}`,
+        `4-octet AS ${formatYesNo(negotiated.fourOctetAs)}`,
         `route refresh ${negotiated.routeRefresh}`,
-        `extended messages ${yes(negotiated.extendedMessage)}`,
-        `extended next hop ${yes(negotiated.extendedNextHop)}`,
+        `extended messages ${formatYesNo(negotiated.extendedMessage)}`,
+        `extended next hop ${formatYesNo(negotiated.extendedNextHop)}`,
       ].join(", "),
     ],
     ["graceful restart", restart === undefined ? "disabled" : `routes stay for ${restart.seconds} s${kept}`],
   ]
 }
 
-const yes = (value: boolean): string => (value ? "yes" : "no")
+const formatYesNo = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
-const familyName = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
+const formatFamily = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
 /** Returns one row for each capability. Only the first row has the label. */
-const several = (label: string, capabilities: SessionReport["offered"] = []): string[][] =>
+const describeCapabilities = (label: string, capabilities: SessionReport["offered"] = []): string[][] =>
   capabilities.map(({ text }, i) => [i === 0 ? label : "", text])
 
-function bfdText(
+function describeBfd(
   { state, sinceMs, diagnostic, key, transmitIntervalMs, detectionTimeMs }: BfdSessionReport,
   nowMs: number,
 ) {
@@ -150,7 +150,7 @@ function bfdText(
   return `${state} for ${formatElapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
 }
 
-function messagesTable({ sent, received }: NonNullable<SessionReport["messages"]>): string {
+function formatMessageCounts({ sent, received }: NonNullable<SessionReport["messages"]>): string {
   const rows: readonly (readonly [string, keyof MessageCounts])[] = [
     ["OPEN", "opens"],
     ["UPDATE", "updates"],
@@ -166,14 +166,14 @@ function messagesTable({ sent, received }: NonNullable<SessionReport["messages"]
 }
 
 function describeRoutes({ groups, refused, nextHops }: RoutesReport): string[] {
-  const hops = Object.entries(nextHops).map(([family, hop]) => `${familyName(family as Family)} by ${hop}`)
+  const hops = Object.entries(nextHops).map(([family, hop]) => `${formatFamily(family as Family)} by ${hop}`)
   const lines = [`  routes${hops.length === 0 ? "" : `, ${hops.join(", ")}`}`]
   for (const { localPref, communities, med, prepend, sent, waiting } of groups) {
     const attributes = [
       `local preference ${localPref}`,
       communities.length === 0 ? "no communities" : `communities ${communities.join(" ")}`,
       ...(med === undefined ? [] : [`MED ${med}`]),
-      ...(prepend === undefined ? [] : [`AS path prepended ${times(prepend)}`]),
+      ...(prepend === undefined ? [] : [`AS path prepended ${formatCount(prepend)}`]),
     ]
     lines.push(`    ${attributes.join(", ")}`)
     for (const prefix of sent) lines.push(`      ${prefix}`)

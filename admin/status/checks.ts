@@ -7,7 +7,7 @@ export function checkSpeakers(
   statuses: readonly SpeakerStatus[],
   silent: Iterable<string> = [],
 ): readonly CheckOutcome[] {
-  const problems = statuses.flatMap((status) => problemsOf(status).map((text) => ({ node: status.node, text })))
+  const problems = statuses.flatMap((status) => listProblems(status).map((text) => ({ node: status.node, text })))
   return [
     ...[...Map.groupBy(problems, ({ text }) => text)].map(
       ([text, all]): CheckOutcome => ({
@@ -32,9 +32,9 @@ export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
 
 /** Spells a session state as RFC 4271 does: `OpenSent`. */
-const stateName = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, letter: string) => letter.toUpperCase())
+const formatState = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, letter: string) => letter.toUpperCase())
 
-function problemsOf(status: SpeakerStatus): readonly string[] {
+function listProblems(status: SpeakerStatus): readonly string[] {
   const { connection, configuration, missingToJoin, ineligibleReason, sessions, bfd, witness, problem } = status
   const lost = listLostMembers(status)
   return [
@@ -49,9 +49,9 @@ function problemsOf(status: SpeakerStatus): readonly string[] {
     ...sessions.map(
       ({ name, state, lastError }) =>
         state !== "established" &&
-        `BGP session to ${name} is down (state ${stateName(state)})${lastError === undefined ? "" : `. Last error: ${lastError}`}`,
+        `BGP session to ${name} is down (state ${formatState(state)})${lastError === undefined ? "" : `. Last error: ${lastError}`}`,
     ),
-    ...bfd.map(({ peer, state }) => state !== "up" && `BFD session to ${peer} is down (state ${stateName(state)})`),
+    ...bfd.map(({ peer, state }) => state !== "up" && `BFD session to ${peer} is down (state ${formatState(state)})`),
     witness?.up === false && `The witness ${witness.displayUrl} is unreachable`,
     ...(witness?.conflicts ?? []).map(({ ip, node }) => `${ip} is also announced by ${node}`),
   ].filter((text) => text !== false)

@@ -19,7 +19,7 @@ export function checkCluster(gathered: GatheredClusterState): {
   readonly checks: readonly CheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, getInput, configurationErrors, gossipCuts } = buildDiagnosisIndex(gathered)
+  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisIndex(gathered)
   const diagnoses = services
     .flatMap((key) => getInput(key) ?? [])
     .map(diagnose)
@@ -28,7 +28,7 @@ export function checkCluster(gathered: GatheredClusterState): {
   const failures = [
     ...formatFailureLines(diagnoses),
     ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
-    ...(gossipCuts.length === 0 ? [] : [describeGossipPartitions(gossipCuts)]),
+    ...(gossipPartitions.length === 0 ? [] : [describeGossipPartitions(gossipPartitions)]),
     ...missing,
   ]
   return {

@@ -6,7 +6,12 @@ import { formatTable } from "../table.ts"
 export function describeDrain({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
   const reason = ineligibleReason === undefined ? "it is not drained" : describeIneligibleReason(ineligibleReason)
-  const rows = services.map((one) => [`  ${one.service}`, one.protocol, one.ips.join(", "), describe(one)])
+  const rows = services.map((drained) => [
+    `  ${drained.service}`,
+    drained.protocol,
+    drained.ips.join(", "),
+    describe(drained),
+  ])
   const left = Object.entries(routes).map(
     ([peer, count]) => `  peer ${peer} still has ${count} prefixes from this node`,
   )

@@ -6,7 +6,7 @@ import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable } from "../table.ts"
 
 /** The layer 2 state of one Service, merged from all speakers. */
-interface Answering {
+interface Layer2ServiceState {
   readonly service: ServiceKey
   readonly ips: readonly string[]
   /** The announcing nodes, or the elected node if none of the queried speakers announces. */
@@ -22,7 +22,7 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   const byBgp = new Set(
     statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
   )
-  const all = answering(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
+  const all = mergeLayer2States(statuses).filter(({ service, nodes }) => nodes.length > 0 || !byBgp.has(service))
   if (all.length === 0) return "No address is announced by layer 2."
   const head = ["SERVICE", "ADDRESS", "NODE", "INTERFACES", "STANDBY"]
   const rows = all.flatMap(({ service, ips, nodes, interfaces, next }) =>
@@ -32,15 +32,16 @@ export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
   return [formatTable([head, ...rows]), ...(silent.length === 0 ? [] : ["", ...silent])].join("\n")
 }
 
-function answering(statuses: readonly SpeakerStatus[]): readonly Answering[] {
+function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2ServiceState[] {
   const reported = statuses.flatMap(({ node, services }) => services.map((service) => ({ node, service })))
   return [...Map.groupBy(reported, ({ service }) => service.key)]
-    .map(([service, views]): Answering => {
+    .map(([service, views]): Layer2ServiceState => {
       const announcing = views.filter((view) => view.service.layer2.announced)
       const leaders = views.flatMap((view) => view.service.layer2.leader ?? [])
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
-      const order = views.map((view) => listCandidates(view.service.verdict)).find((one) => one.length > 0) ?? []
+      const order =
+        views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
@@ -63,16 +64,16 @@ export function describeSpeaker(status: SpeakerStatus): string {
     : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
   const items = [
-    ["API server", connectionText(synced, connection)],
+    ["API server", describeConnection(synced, connection)],
     ...(status.ineligibleReason === undefined
       ? []
       : [["announces", `no: ${describeIneligibleReason(status.ineligibleReason)}`]]),
     ["configuration", [configured, ...configuration.errors].join("; ")],
-    ["gossip", gossipText(gossip)],
+    ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],
-    ...(liveness?.state === "on" ? heartbeatRows(liveness.report?.heartbeats ?? {}) : []),
-    ...(policies === undefined ? [] : [["elections", policiesText(policies)]]),
-    ...(witness === undefined ? [] : [["witness", witnessText(witness)]]),
+    ...(liveness?.state === "on" ? describeHeartbeats(liveness.report?.heartbeats ?? {}) : []),
+    ...(policies === undefined ? [] : [["elections", describePolicies(policies)]]),
+    ...(witness === undefined ? [] : [["witness", describeWitness(witness)]]),
     ["layer 2", `${counts.layer2} Services announced, interfaces ${status.interfaces.join(", ") || "none"}`],
     ["BGP", `${counts.bgp} Services announced, ${up} of ${sessions.length} sessions established`],
     ["BFD", `${status.bfd.filter(({ state }) => state === "up").length} of ${status.bfd.length} sessions up`],
@@ -80,7 +81,7 @@ export function describeSpeaker(status: SpeakerStatus): string {
   return `${node}\n${formatTable(items.map(([label = "", text = ""]) => [`  ${label}`, text]))}`
 }
 
-function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
+function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
     if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so only gossip detects failures`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
@@ -89,23 +90,23 @@ function heartbeatRows(interfaces: Readonly<Record<string, HeartbeatStatus>>): s
   return rows.length > 0 ? rows : [["heartbeats", "none received, so only gossip detects failures"]]
 }
 
-function policiesText({ state, reason, claims }: ElectionPoliciesStatus): string {
+function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
   return `policies are active; this node claims ${claims} sticky addresses`
 }
 
-function witnessText({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {
+function describeWitness({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {
   if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
   return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...yielded.map((ip) => `${ip} yielded`)].join("; ")
 }
 
-function connectionText(synced: boolean, connection: SpeakerStatus["connection"]): string {
+function describeConnection(synced: boolean, connection: SpeakerStatus["connection"]): string {
   if (connection?.connected === false) return `unreachable (${connection.reason})`
   return synced ? "connected" : "initial sync in progress"
 }
 
-function gossipText(gossip: SpeakerStatus["gossip"]): string {
+function describeGossip(gossip: SpeakerStatus["gossip"]): string {
   if (typeof gossip === "string") return gossip
   const others = gossip.members.map(({ name, state }) => (state === "alive" ? name : `${name} (${state})`))
   return others.join(", ") + (gossip.omitted === undefined ? "" : ` and ${gossip.omitted.members} more`)

@@ -16,13 +16,13 @@ const batchSize = 16
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */
 export async function readSpeakerStatuses(
   speakers: readonly Daemon[],
-  queryFor?: (daemon: Daemon) => StatusQuery | undefined,
+  getQuery?: (daemon: Daemon) => StatusQuery | undefined,
 ): Promise<SpeakerStatuses> {
   const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()
   async function read(daemon: Daemon) {
     try {
-      const status = await fetchSpeakerStatus(daemon.at, queryFor?.(daemon))
+      const status = await fetchSpeakerStatus(daemon.at, getQuery?.(daemon))
       if (status !== null) return [{ daemon, status }]
       silent.set(daemon.name, `${daemon.name || "the speaker"} did not respond in time`)
     } catch (thrown) {

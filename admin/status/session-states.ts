@@ -16,15 +16,15 @@ interface SessionStateFields {
 /** Reads the status of a BGPSessionState object. Missing fields are empty. */
 export function parseSessionState(object: JsonObject): SessionStateFields {
   const status = getObjectAt(object, "status")
-  const text = (field: keyof SessionStateFields): string => asString(status[field])
+  const readField = (field: keyof SessionStateFields): string => asString(status[field])
   return {
-    node: text("node"),
-    peerName: text("peerName"),
-    peer: text("peer"),
-    bgpStatus: text("bgpStatus"),
-    bfdStatus: text("bfdStatus"),
-    establishedSince: text("establishedSince"),
-    lastError: text("lastError"),
+    node: readField("node"),
+    peerName: readField("peerName"),
+    peer: readField("peer"),
+    bgpStatus: readField("bgpStatus"),
+    bfdStatus: readField("bfdStatus"),
+    establishedSince: readField("establishedSince"),
+    lastError: readField("lastError"),
   }
 }
 

@@ -9,11 +9,11 @@ import { formatTable } from "../table.ts"
 export function describeSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
-  const section = (title: string, messages: readonly string[]) =>
+  const formatSection = (title: string, messages: readonly string[]) =>
     messages.length === 0 ? [] : [title, ...messages.map((message) => `  ${toSentence(toSingleLine(message))}`)]
   return [
-    ...section(`${pluralize(failed.length, "problem")} found:`, failed),
-    ...section("Could not be checked:", unknown),
+    ...formatSection(`${pluralize(failed.length, "problem")} found:`, failed),
+    ...formatSection("Could not be checked:", unknown),
   ].join("\n")
 }
 
@@ -22,7 +22,7 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length
-    const heartbeatText =
+    const aliveMembers =
       typeof gossip === "string"
         ? gossip
         : gossip.members.filter(({ state }) => state === "alive").length + (gossip.omitted?.alive ?? 0)
@@ -31,7 +31,7 @@ export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
       String(status.counts.layer2),
       String(status.counts.bgp),
       sessions.length === 0 ? "-" : `${up} of ${sessions.length} up`,
-      String(heartbeatText),
+      String(aliveMembers),
     ]
   })
   const notes = statuses.flatMap(({ node, ineligibleReason }) =>

@@ -22,10 +22,10 @@ export class PcapngWriter {
   /** Writes the frames in time order. */
   add(frames: readonly NodeFrame[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
-      this.#write(encodePacketBlock(this.#numberOf(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
+      this.#write(encodePacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
   }
 
-  #numberOf(name: string): number {
+  #getInterfaceId(name: string): number {
     const known = this.#numbers.get(name)
     if (known !== undefined) return known
     const number = this.#numbers.size

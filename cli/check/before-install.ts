@@ -28,7 +28,7 @@ const ports = [7946, 9120, 17472]
 
 /** Yields the obstacles and notes for installing Troupe in this cluster. */
 export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallFacts): Iterable<MigrationFinding> {
-  const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version
   if (major === 1 && minor < oldestMinor)
     yield createMigrationFinding("first", `Kubernetes ${major}.${minor}`, `Troupe needs 1.${oldestMinor} or newer`)
@@ -40,7 +40,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     )
   const level = asStringMap(
     getObjectAt(
-      of("Namespace").find((one) => getObjectAt(one, "metadata")["name"] === installNamespace),
+      listKind("Namespace").find((namespace) => getObjectAt(namespace, "metadata")["name"] === installNamespace),
       "metadata",
     )["labels"],
   )[podSecurity]
@@ -51,7 +51,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       `its Pod Security level is ${level}, and speakers need hostNetwork`,
       `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
-  for (const node of of("Node")) {
+  for (const node of listKind("Node")) {
     const { operatingSystem, architecture } = getObjectAt(node, "status", "nodeInfo")
     const name = `Node ${asString(getObjectAt(node, "metadata")["name"])}`
     // Some API servers do not report nodeInfo.
@@ -72,8 +72,8 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       "troupe migrate check",
     )
   yield* checkEnvironment(objects)
-  const daemons = of("DaemonSet").map((one) => asString(getObjectAt(one, "metadata")["name"]))
-  const definitions = of("CustomResourceDefinition").map((one) => asString(getObjectAt(one, "metadata")["name"]))
+  const daemons = listKind("DaemonSet").map((daemonSet) => asString(getObjectAt(daemonSet, "metadata")["name"]))
+  const definitions = listKind("CustomResourceDefinition").map((crd) => asString(getObjectAt(crd, "metadata")["name"]))
   const cni = daemons.includes("calico-node")
     ? "Calico"
     : daemons.includes("kube-router")
@@ -87,18 +87,18 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       cni,
       "if this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected",
     )
-  if (installed === undefined) yield* takenPorts(of("Pod"))
+  if (installed === undefined) yield* checkHostPorts(listKind("Pod"))
 }
 
-function* takenPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
+function* checkHostPorts(pods: readonly JsonObject[]): Iterable<MigrationFinding> {
   const ownerByPort = new Map<number, string>()
   const hasEnded = (pod: JsonObject) => ["Succeeded", "Failed"].includes(asString(getObjectAt(pod, "status")["phase"]))
-  for (const pod of pods.filter((one) => !hasEnded(one))) {
+  for (const pod of pods.filter((pod) => !hasEnded(pod))) {
     const { hostNetwork, containers } = getObjectAt(pod, "spec")
     const { namespace, name } = getObjectAt(pod, "metadata")
     for (const port of asArray(containers)
       .filter(isObject)
-      .flatMap((one) => asArray(one["ports"]).filter(isObject))) {
+      .flatMap((container) => asArray(container["ports"]).filter(isObject))) {
       const number = asNumber(port["hostPort"]) || (hostNetwork === true ? asNumber(port["containerPort"]) : 0)
       if (ports.includes(number)) ownerByPort.set(number, `${asString(namespace)}/${asString(name)}`)
     }

@@ -66,12 +66,12 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
   for (const transport of transports) {
     const files: Record<string, string> = {}
     const gaps: string[] = []
-    let reached = true
+    let isReachable = true
     for (const [file, path] of Object.entries(debugPaths)) {
       const result = await transport.get(path)
       if ("failure" in result) {
         failures.push(`${name}: ${transport.name}: ${result.failure}`)
-        reached = false
+        isReachable = false
         break
       }
       // The body of a 503 from /readyz names the cause. A 404 is normal for the controller's status and a disabled history.
@@ -79,7 +79,7 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
       else if (!(result.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)
     }
-    if (reached) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
+    if (isReachable) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
   }
   return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no connection is available`] }
 }
@@ -134,8 +134,8 @@ export const createProxyTransport = (
     })
     if (!opened.ok) {
       const { error } = opened
-      const fromDaemon = error.kind === "refused" && (error.status === 404 || path === "/readyz")
-      return fromDaemon ? { status: error.status, body: `${error.message}\n` } : { failure: error.message }
+      const isFromDaemon = error.kind === "refused" && (error.status === 404 || path === "/readyz")
+      return isFromDaemon ? { status: error.status, body: `${error.message}\n` } : { failure: error.message }
     }
     try {
       return { status: 200, body: (await readTail(opened.value, bodyLimitBytes)).text }
@@ -147,7 +147,7 @@ export const createProxyTransport = (
 
 function request(options: http.RequestOptions): Promise<DebugResult> {
   return new Promise((resolve) => {
-    const failed = (error: Error) => resolve({ failure: error.message })
+    const fail = (error: Error) => resolve({ failure: error.message })
     const pending = http.get(
       omitUndefined({
         // An HTTP agent would open its own connection instead of using the forwarded one.
@@ -164,10 +164,10 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
                 ? { failure: `the response exceeds ${bodyLimitBytes} bytes` }
                 : { status: response.statusCode ?? 0, body: text },
             ),
-          failed,
+          fail,
         )
       },
     )
-    pending.on("error", failed)
+    pending.on("error", fail)
   })
 }

@@ -46,7 +46,7 @@ export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalF
       const options = { maxBuffer: limitBytes, timeout: 30_000 }
       yield { file, content: (await promisify(execFile)(program, args, options)).stdout }
     } catch (error) {
-      yield { file, failure: `${[program, ...args].join(" ")}: ${reasonOf(error)}` }
+      yield { file, failure: `${[program, ...args].join(" ")}: ${describeError(error)}` }
     }
   }
   for (const path of files) {
@@ -54,26 +54,26 @@ export async function* readLocalFiles(limitBytes: number): AsyncGenerator<LocalF
     try {
       yield { file, content: fs.readFileSync(path, "utf8") }
     } catch (error) {
-      yield { file, failure: `${path}: ${reasonOf(error)}` }
+      yield { file, failure: `${path}: ${describeError(error)}` }
     }
   }
-  yield { file: "interface-settings.txt", content: interfaceSettings() }
+  yield { file: "interface-settings.txt", content: readInterfaceSettings() }
 }
 
-function interfaceSettings(): string {
+function readInterfaceSettings(): string {
   const root = "/proc/sys/net/ipv4/conf"
   try {
     return fs
       .readdirSync(root)
       .sort()
-      .flatMap((name) => perInterface.map((key) => `${name}.${key} = ${valueOf(`${root}/${name}/${key}`)}\n`))
+      .flatMap((name) => perInterface.map((key) => `${name}.${key} = ${readSysctl(`${root}/${name}/${key}`)}\n`))
       .join("")
   } catch (error) {
-    return `${root}: ${reasonOf(error)}\n`
+    return `${root}: ${describeError(error)}\n`
   }
 }
 
-function valueOf(path: string): string {
+function readSysctl(path: string): string {
   try {
     return fs.readFileSync(path, "utf8").trim()
   } catch {
@@ -81,7 +81,7 @@ function valueOf(path: string): string {
   }
 }
 
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code
   if (code === "ENOENT") return "not found"
   if (code === "EACCES" || code === "EPERM") return "permission denied"

@@ -3,8 +3,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Removes secrets from objects and texts by their position. Pure. */
 
-/** Called for each removed secret. `certain` is true if it came from a field for secrets that only administrators write. */
-export type RedactedSecretCallback = (secret: string, certain: boolean) => void
+/** Called for each removed secret. `isCertain` is true if it came from a field for secrets that only administrators write. */
+export type RedactedSecretCallback = (secret: string, isCertain: boolean) => void
 
 /** The text that replaces a secret. */
 export const redactedPlaceholder = "<redacted>"
@@ -12,77 +12,77 @@ export const redactedPlaceholder = "<redacted>"
 const sensitiveName = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
 /** Suffixes of fields that refer to a secret without containing it. */
 const referenceSuffix = /(?:name|path|dir|file|ref|passthrough|type|id|mount|mode|ttl|expiration|expirationseconds)s?$/i
-const flagsThatName = new Set(["webhook-secret"])
+const referenceFlags = new Set(["webhook-secret"])
 
 const isSecretName = (name: string): boolean =>
-  sensitiveName.test(name) && !referenceSuffix.test(name) && !flagsThatName.has(name)
+  sensitiveName.test(name) && !referenceSuffix.test(name) && !referenceFlags.has(name)
 
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 /** Keys of Secrets whose values are public. */
 const publicKeys = new Set(["ca.crt", "tls.crt", "namespace", "username"])
 
 /** Returns a copy of the object without secrets and managedFields. */
-export function redactObject(object: JsonObject, found: RedactedSecretCallback): JsonObject {
+export function redactObject(object: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const { apiVersion, kind: _kind, metadata: _metadata, ...rest } = object
   const { managedFields: _, ...metadata } = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
   if (kind !== "Secret" && kind !== "ConfigMap") {
-    const walked = walk({ apiVersion, kind, metadata, ...rest }, found)
+    const walked = walk({ apiVersion, kind, metadata, ...rest }, onSecret)
     return isObject(walked) ? walked : {}
   }
   const { annotations } = metadata
-  const cleaned = isObject(annotations) && { annotations: redactAnnotations(annotations, found) }
+  const cleaned = isObject(annotations) && { annotations: redactAnnotations(annotations, onSecret) }
   const whole = { apiVersion, kind, metadata: { ...metadata, ...cleaned }, ...rest }
-  return kind === "Secret" ? withoutData(whole, found) : withTextsRedacted(whole, found)
+  return kind === "Secret" ? redactSecretData(whole, onSecret) : redactConfigMapData(whole, onSecret)
 }
 
-function redactAnnotations(annotations: JsonObject, found: RedactedSecretCallback): JsonObject {
+function redactAnnotations(annotations: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const entries = Object.entries(annotations).map(([key, value]): [string, unknown] => {
-    if (key === lastApplied) return [key, redactApplied(asString(value), found)]
-    if (!isSecretName(key)) return [key, redactText(asString(value), found)]
-    found(asString(value), false)
+    if (key === lastApplied) return [key, redactApplied(asString(value), onSecret)]
+    if (!isSecretName(key)) return [key, redactText(asString(value), onSecret)]
+    onSecret(asString(value), false)
     return [key, redactedPlaceholder]
   })
   return Object.fromEntries(entries)
 }
 
 /** Redacts kubectl's last-applied-configuration, which contains a whole object. */
-function redactApplied(text: string, found: RedactedSecretCallback): string {
+function redactApplied(text: string, onSecret: RedactedSecretCallback): string {
   try {
     const applied: unknown = JSON.parse(text)
-    if (isObject(applied)) return `${JSON.stringify(redactObject(applied, found))}\n`
+    if (isObject(applied)) return `${JSON.stringify(redactObject(applied, onSecret))}\n`
   } catch {
     // Unparsable text is removed completely.
   }
   return redactedPlaceholder
 }
 
-function withoutData(secret: JsonObject, found: RedactedSecretCallback): JsonObject {
-  const sized = (key: string, value: unknown, decoded: string): string => {
-    const certain = !publicKeys.has(key)
-    if (certain) for (const text of [decoded, asString(value)]) found(text, true)
+function redactSecretData(secret: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
+  const redactValue = (key: string, value: unknown, decoded: string): string => {
+    const isCertain = !publicKeys.has(key)
+    if (isCertain) for (const text of [decoded, asString(value)]) onSecret(text, true)
     return `<redacted, ${Buffer.byteLength(decoded)} bytes>`
   }
-  const each = (values: unknown, decode: (value: string) => string) =>
+  const redactValues = (values: unknown, decode: (value: string) => string) =>
     Object.fromEntries(
       Object.entries(isObject(values) ? values : {}).map(([key, value]) => [
         key,
-        sized(key, value, decode(asString(value))),
+        redactValue(key, value, decode(asString(value))),
       ]),
     )
   const { data, stringData } = secret
   return omitUndefined({
     ...secret,
-    data: data === undefined ? undefined : each(data, (value) => Buffer.from(value, "base64").toString()),
-    stringData: stringData === undefined ? undefined : each(stringData, (value) => value),
+    data: data === undefined ? undefined : redactValues(data, (value) => Buffer.from(value, "base64").toString()),
+    stringData: stringData === undefined ? undefined : redactValues(stringData, (value) => value),
   })
 }
 
-function withTextsRedacted(map: JsonObject, found: RedactedSecretCallback): JsonObject {
+function redactConfigMapData(map: JsonObject, onSecret: RedactedSecretCallback): JsonObject {
   const { data, binaryData } = map
   const texts = Object.entries(isObject(data) ? data : {}).map(([key, value]): [string, string] => {
-    if (!isSecretName(key)) return [key, redactText(asString(value), found)]
-    found(asString(value), true)
+    if (!isSecretName(key)) return [key, redactText(asString(value), onSecret)]
+    onSecret(asString(value), true)
     return [key, redactedPlaceholder]
   })
   const binary = Object.entries(isObject(binaryData) ? binaryData : {}).map(([key, value]): [string, string] => [
@@ -97,37 +97,37 @@ function withTextsRedacted(map: JsonObject, found: RedactedSecretCallback): Json
 }
 
 /** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
-function walk(value: unknown, found: RedactedSecretCallback): unknown {
-  if (Array.isArray(value)) return asArray(value).map((item) => walk(item, found))
-  if (typeof value === "string") return redactText(value, found)
+function walk(value: unknown, onSecret: RedactedSecretCallback): unknown {
+  if (Array.isArray(value)) return asArray(value).map((item) => walk(item, onSecret))
+  if (typeof value === "string") return redactText(value, onSecret)
   if (!isObject(value)) return value
   const variable = asString(value["name"])
   const entries = Object.entries(value).map(([key, member]): [string, unknown] => {
     // This covers the object's own annotations and those of a Pod template.
-    if (key === "annotations" && isObject(member)) return [key, redactAnnotations(member, found)]
-    if ((key === "args" || key === "command") && Array.isArray(member)) return [key, redactArguments(member, found)]
-    const secret = key === "value" ? isSecretName(variable) : isSecretName(key)
-    if (!secret || typeof member !== "string" || member === "") return [key, walk(member, found)]
-    found(member, key === "password")
+    if (key === "annotations" && isObject(member)) return [key, redactAnnotations(member, onSecret)]
+    if ((key === "args" || key === "command") && Array.isArray(member)) return [key, redactArguments(member, onSecret)]
+    const isSecret = key === "value" ? isSecretName(variable) : isSecretName(key)
+    if (!isSecret || typeof member !== "string" || member === "") return [key, walk(member, onSecret)]
+    onSecret(member, key === "password")
     return [key, redactedPlaceholder]
   })
   return Object.fromEntries(entries)
 }
 
 /** Redacts `--some-token=VALUE` and `--some-token VALUE`. */
-function redactArguments(values: readonly unknown[], found: RedactedSecretCallback): readonly string[] {
-  let next = false
+function redactArguments(values: readonly unknown[], onSecret: RedactedSecretCallback): readonly string[] {
+  let isNextSecret = false
   return values.map((value) => {
     const text = asString(value)
-    if (next && !text.startsWith("-")) {
-      next = false
-      found(text, false)
+    if (isNextSecret && !text.startsWith("-")) {
+      isNextSecret = false
+      onSecret(text, false)
       return redactedPlaceholder
     }
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(text)
-    next = parts !== null && parts[2] === undefined && isSecretName(parts[1] ?? "")
-    if (parts?.[2] === undefined || !isSecretName(parts[1] ?? "")) return redactText(text, found)
-    found(parts[2], false)
+    isNextSecret = parts !== null && parts[2] === undefined && isSecretName(parts[1] ?? "")
+    if (parts?.[2] === undefined || !isSecretName(parts[1] ?? "")) return redactText(text, onSecret)
+    onSecret(parts[2], false)
     return `${text.slice(0, text.indexOf("="))}=${redactedPlaceholder}`
   })
 }
@@ -144,7 +144,7 @@ const userInfo = /\b([a-z][a-z0-9+.-]{0,20}:\/\/[^\s/@:]{0,100}:)([^\s/@]{1,200}
 const tokenCharacters = /[A-Za-z0-9_.-]{15,}/g
 
 /** Redacts JSON Web Tokens. A regular expression would take quadratic time on a long text with many `eyJ`. */
-function redactTokens(text: string, found: RedactedSecretCallback): string {
+function redactTokens(text: string, onSecret: RedactedSecretCallback): string {
   return text.replace(tokenCharacters, (run) => {
     const parts = run.split(".")
     const kept: string[] = []
@@ -154,7 +154,7 @@ function redactTokens(text: string, found: RedactedSecretCallback): string {
       const isToken = part.startsWith("eyJ", at) && part.length - at > 12 && Boolean(parts[i + 1])
       kept.push(isToken ? `${part.slice(0, at)}${redactedPlaceholder}` : part)
       if (!isToken) continue
-      found([part.slice(at), ...parts.slice(i + 1, i + 3)].join("."), false)
+      onSecret([part.slice(at), ...parts.slice(i + 1, i + 3)].join("."), false)
       i += 2
     }
     return kept.join(".")
@@ -162,22 +162,22 @@ function redactTokens(text: string, found: RedactedSecretCallback): string {
 }
 
 /** Redacts keys, tokens and passwords in free text, such as logs and configuration files. */
-export function redactText(text: string, found: RedactedSecretCallback): string {
+export function redactText(text: string, onSecret: RedactedSecretCallback): string {
   const withoutKeys = text.replace(pem, (whole) => {
-    found(whole, false)
+    onSecret(whole, false)
     return `-----${redactedPlaceholder} PRIVATE KEY-----`
   })
-  return redactTokens(withoutKeys, found)
+  return redactTokens(withoutKeys, onSecret)
     .replace(bearer, (_, before: string, credential: string) => {
-      found(credential, false)
+      onSecret(credential, false)
       return `${before}${redactedPlaceholder}`
     })
     .replace(userInfo, (_, before: string, credential: string) => {
-      found(credential, false)
+      onSecret(credential, false)
       return `${before}${redactedPlaceholder}@`
     })
     .replace(routerSecret, (_, before: string, secret: string) => {
-      found(secret, false)
+      onSecret(secret, false)
       return `${before}${redactedPlaceholder}`
     })
     .replace(assigned, (whole: string, before: string, value: string) => {
@@ -185,7 +185,7 @@ export function redactText(text: string, found: RedactedSecretCallback): string 
       if (bare === "" || bare.startsWith("<")) return whole
       const lines = /^[|>][+-]?[ \t]*\n/.exec(value)
       const block = lines && value.slice(lines[0].length).replace(/^[ \t]+/gm, "")
-      found(block?.trim() ?? bare, false)
+      onSecret(block?.trim() ?? bare, false)
       return lines ? `${before}${redactedPlaceholder}\n` : `${before}${value.replace(bare, () => redactedPlaceholder)}`
     })
 }

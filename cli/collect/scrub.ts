@@ -22,10 +22,10 @@ export class SecretScrubber {
     return this.#skipped
   }
 
-  add(secret: string, certain: boolean): void {
-    for (const one of new Set([secret, secret.trim()])) this.#addOne(one, certain)
+  add(secret: string, isCertain: boolean): void {
+    for (const variant of new Set([secret, secret.trim()])) this.#addOne(variant, isCertain)
     // Also search for each line of a multi-line key.
-    for (const line of secret.split(/\r?\n/)) if (line.length >= lineOfKey) this.#addOne(line, certain)
+    for (const line of secret.split(/\r?\n/)) if (line.length >= lineOfKey) this.#addOne(line, isCertain)
   }
 
   clean(text: string): string {
@@ -34,7 +34,7 @@ export class SecretScrubber {
     for (let at = 0; at + minLength <= text.length; at++) {
       if (this.#prefixHashes[hashAt(text, at)] === 0) continue
       const candidates = this.#needles.get(text.slice(at, at + minLength))
-      const needle = candidates?.find((one) => text.startsWith(one, at))
+      const needle = candidates?.find((candidate) => text.startsWith(candidate, at))
       if (needle === undefined) continue
       kept.push(text.slice(from, at))
       from = at + needle.length
@@ -43,11 +43,11 @@ export class SecretScrubber {
     return kept.length === 0 ? text : [...kept, text.slice(from)].join("<redacted>")
   }
 
-  #addOne(secret: string, certain: boolean): void {
+  #addOne(secret: string, isCertain: boolean): void {
     if (secret.length < minLength || secret.length > maxLength || secret.startsWith("<redacted")) return
     // Skip plain words: removing "kubernetes" everywhere would ruin the archive.
-    if (!certain && !(secret.length >= 8 && /[^a-z-]/.test(secret))) return
-    if (!certain && secret.length > maxUncertainLength) {
+    if (!isCertain && !(secret.length >= 8 && /[^a-z-]/.test(secret))) return
+    if (!isCertain && secret.length > maxUncertainLength) {
       this.#skipped++
       return
     }
@@ -55,14 +55,15 @@ export class SecretScrubber {
     const bytes = Buffer.from(secret)
     const escaped = JSON.stringify(secret).slice(1, -1)
     const plain = [secret, escaped, JSON.stringify(escaped).slice(1, -1), encodeURIComponent(secret.toWellFormed())]
-    for (const form of new Set([...plain, bytes.toString("hex"), ...base64Forms(bytes)])) this.#addNeedle(form, certain)
+    for (const form of new Set([...plain, bytes.toString("hex"), ...listBase64Forms(bytes)]))
+      this.#addNeedle(form, isCertain)
   }
 
-  #addNeedle(needle: string, certain: boolean): void {
+  #addNeedle(needle: string, isCertain: boolean): void {
     const prefix = needle.slice(0, minLength)
     const alike = this.#needles.get(prefix) ?? []
     if (alike.includes(needle)) return
-    if (!certain && alike.length >= maxPerPrefix) {
+    if (!isCertain && alike.length >= maxPerPrefix) {
       this.#skipped++
       return
     }
@@ -77,7 +78,7 @@ const hashAt = (text: string, at: number): number =>
   ((text.charCodeAt(at) * 31 + text.charCodeAt(at + 1)) * 31 + text.charCodeAt(at + 2)) & 0xffff
 
 /** Returns the base64 encodings of the bytes at each of the three possible alignments. */
-function base64Forms(bytes: Buffer): readonly string[] {
+function listBase64Forms(bytes: Buffer): readonly string[] {
   return [0, 1, 2].flatMap((offset) => {
     const encoded = Buffer.concat([Buffer.alloc(offset), bytes])
       .toString("base64")

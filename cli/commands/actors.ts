@@ -35,7 +35,7 @@ export const runActorsCommand = (options: ActorsOptions): Promise<number> =>
         print(renderActorTree(tree))
         print(`${actors} actors, ${messages} messages, ${restarts} restarts, ${deadLetters} dead letters\n`)
       }
-    for (const one of silent) printError(`troupe: ${one}`)
+    for (const error of silent) printError(`troupe: ${error}`)
     return silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 

@@ -29,12 +29,13 @@ const responseTimeoutMs = 20_000
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
 export async function runCaptureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
-  const maxPackets = positive("--packets", options.packets)
-  const seconds = options.seconds === undefined ? Number.POSITIVE_INFINITY : positive("--seconds", options.seconds)
-  const write = writeTo(options.write)
+  const maxPackets = parsePositiveInteger("--packets", options.packets)
+  const seconds =
+    options.seconds === undefined ? Number.POSITIVE_INFINITY : parsePositiveInteger("--seconds", options.seconds)
+  const write = createWriter(options.write)
   return withDaemons(options, async ({ daemons, missing }) => {
-    const speakers = chosen(daemons, options.nodes)
-    const address = await addressOf(target, speakers, options)
+    const speakers = selectSpeakers(daemons, options.nodes)
+    const address = await resolveTargetAddress(target, speakers, options)
     const signal = createStopSignal()
     const id = randomBytes(8).toString("hex")
     const file = new PcapngWriter(write)
@@ -53,12 +54,12 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
             dropped += response.dropped
             lastResponseMs = performance.now()
             if (response.problem === undefined) problems.delete(node)
-            else note(problems, node, response.problem)
+            else reportProblem(problems, node, response.problem)
             if (response.interfaces === 0) refusing.add(node)
             for (const frame of response.frames) frames.push({ node, ...frame })
           } catch (thrown) {
             if (!(thrown instanceof UserError)) throw thrown
-            note(problems, node, thrown.message)
+            reportProblem(problems, node, thrown.message)
           }
         }),
       )
@@ -70,24 +71,24 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
     }
     const lost = dropped === 0 ? "" : `, and ${dropped} more were dropped`
     printError(`${Math.min(packets, maxPackets)} packets from ${speakers.length - problems.size} nodes${lost}`)
-    for (const one of missing) printError(`troupe: ${one}`)
+    for (const error of missing) printError(`troupe: ${error}`)
     return problems.size + missing.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
 /** Prints a node's problem, unless it is the same as before. */
-function note(problems: Map<string, string>, node: string, problem: string): void {
+function reportProblem(problems: Map<string, string>, node: string, problem: string): void {
   if (problems.get(node) !== problem) printError(`troupe: ${node}: ${problem}`)
   problems.set(node, problem)
 }
 
-function positive(option: string, text: string): number {
+function parsePositiveInteger(option: string, text: string): number {
   if (!/^[1-9]\d{0,8}$/.test(text)) throw new UserError(`${option} ${text}: expected a positive integer`)
   return Number(text)
 }
 
 /** Returns a writer that opens the file on first use, so that a capture that fails to start overwrites nothing. */
-function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
+function createWriter(file: string | undefined): (bytes: Uint8Array) => void {
   if (file === undefined && process.stdout.isTTY)
     throw new UserError("The output is binary. Use -w FILE, or pipe it into `tcpdump -r -` or `wireshark -k -i -`")
   if (file === undefined || file === "-") return (bytes) => void process.stdout.write(bytes)
@@ -102,7 +103,7 @@ function writeTo(file: string | undefined): (bytes: Uint8Array) => void {
   }
 }
 
-function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
+function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): readonly Daemon[] {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   if (speakers.length === 0) throw new UserError("No speaker found.")
   if (nodes === undefined) return speakers
@@ -116,14 +117,14 @@ function chosen(daemons: readonly Daemon[], nodes: string | undefined): readonly
 }
 
 /** Resolves the target to an address. A name without a type is a BGPPeer if one exists, and otherwise a Service. */
-async function addressOf(
+async function resolveTargetAddress(
   { type, name }: CommandTarget,
   speakers: readonly Daemon[],
   options: CaptureOptions,
 ): Promise<string> {
   if (name === undefined) throw new UsageError("Name an address, a Service or a BGPPeer.")
   const isService = type === "service" || (type === undefined && options.namespace !== undefined)
-  const known = parseIp(name) ?? (isService ? undefined : await addressOfPeer(name, speakers))
+  const known = parseIp(name) ?? (isService ? undefined : await findPeerAddress(name, speakers))
   if (known !== undefined) return known
   if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
   const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
@@ -134,10 +135,10 @@ async function addressOf(
 }
 
 /** Returns the peer's address from the first speaker that has a session with it. */
-async function addressOfPeer(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
+async function findPeerAddress(name: string, speakers: readonly Daemon[]): Promise<string | undefined> {
   for (const { at } of speakers) {
     const status = await fetchSpeakerStatus(at).catch(() => null)
-    const session = status?.sessions.find((one) => one.name === name)
+    const session = status?.sessions.find((session) => session.name === name)
     const address = session && parseIp(session.transport.remote.address)
     if (address !== undefined) return address
   }

@@ -67,10 +67,10 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
         forbidden: created.flatMap(([, resource], i) => (denied[i] === true ? [`create ${resource}`] : [])),
       }),
     ]
-    const ready = findings.every(({ impact }) => impact !== "first")
-    if (isStructuredOutput(options.output)) printStructured(options.output, { ready, findings })
+    const isReady = findings.every(({ impact }) => impact !== "first")
+    if (isStructuredOutput(options.output)) printStructured(options.output, { ready: isReady, findings })
     else print(describeFindings(findings))
-    return ready ? exitCode.ok : exitCode.failed
+    return isReady ? exitCode.ok : exitCode.failed
   })
 }
 

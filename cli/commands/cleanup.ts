@@ -40,7 +40,7 @@ const staleMs = 60_000
  */
 export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
-    const left = await leftovers(cluster, options.troupeNamespace)
+    const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
       return exitCode.ok
@@ -59,7 +59,7 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
   })
 }
 
-async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): Promise<readonly Leftover[]> {
+async function listLeftovers(cluster: Pick<Cluster, "request">, namespace: string): Promise<readonly Leftover[]> {
   const leases: Collection = {
     path: `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`,
     resource: "leases",
@@ -67,26 +67,28 @@ async function leftovers(cluster: Pick<Cluster, "request">, namespace: string): 
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const all = (collection: Collection) => listCollectionOrThrow(cluster, collection)
-  const held = await all(leases)
+  const listAll = (collection: Collection) => listCollectionOrThrow(cluster, collection)
+  const held = await listAll(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)
     throw new UserError(
       `Troupe's controller ${asString(getObjectAt(holder, "spec")["holderIdentity"])} is still running. Go back to MetalLB or uninstall Troupe first.`,
     )
-  const speakers = detectInstallation(await all(daemonSetCollection))
+  const speakers = detectInstallation(await listAll(daemonSetCollection))
   if (speakers?.isTroupe === true)
     throw new UserError(
       `Troupe's speakers are still running in ${speakers.namespace}. Go back to MetalLB or uninstall Troupe first.`,
     )
   return [
-    ...(await all(serviceCollection)).flatMap(conditionsOf),
-    ...(await all(nodeCollection)).flatMap(taintsOf),
-    ...held.map((lease) => deletion(leases, lease)),
-    ...(await all(controllerConfigMaps(namespace))).map((one) => deletion(controllerConfigMaps(namespace), one)),
-    ...(await all(crdCollection))
-      .filter((one) => getObjectAt(one, "spec")["group"] === apiGroup)
-      .map((one) => deletion(crdCollection, one)),
+    ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),
+    ...(await listAll(nodeCollection)).flatMap(findLeftoverTaints),
+    ...held.map((lease) => toDeletion(leases, lease)),
+    ...(await listAll(controllerConfigMaps(namespace))).map((configMap) =>
+      toDeletion(controllerConfigMaps(namespace), configMap),
+    ),
+    ...(await listAll(crdCollection))
+      .filter((crd) => getObjectAt(crd, "spec")["group"] === apiGroup)
+      .map((crd) => toDeletion(crdCollection, crd)),
   ]
 }
 
@@ -95,12 +97,12 @@ function isHeld(lease: JsonObject): boolean {
   return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
 }
 
-const deletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
+const toDeletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
   const name = asString(getObjectAt(object, "metadata")["name"])
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }
 
-function conditionsOf(service: JsonObject): readonly Leftover[] {
+function findLeftoverConditions(service: JsonObject): readonly Leftover[] {
   const { namespace, name, resourceVersion } = getObjectAt(service, "metadata")
   const all = asArray(getObjectAt(service, "status")["conditions"]).filter(isObject)
   const own = all.filter(({ type }) => isOwn(type))
@@ -114,13 +116,16 @@ function conditionsOf(service: JsonObject): readonly Leftover[] {
         resource: "services/status",
         contentType: "application/merge-patch+json",
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
-        body: { metadata: { resourceVersion }, status: { conditions: all.filter((one) => !own.includes(one)) } },
+        body: {
+          metadata: { resourceVersion },
+          status: { conditions: all.filter((condition) => !own.includes(condition)) },
+        },
       },
     },
   ]
 }
 
-function taintsOf(node: JsonObject): readonly Leftover[] {
+function findLeftoverTaints(node: JsonObject): readonly Leftover[] {
   const { name, resourceVersion } = getObjectAt(node, "metadata")
   const all = asArray(getObjectAt(node, "spec")["taints"]).filter(isObject)
   const own = all.filter(({ key }) => isOwn(key))
@@ -133,7 +138,7 @@ function taintsOf(node: JsonObject): readonly Leftover[] {
         path: `/api/v1/nodes/${asString(name)}`,
         resource: "nodes",
         contentType: "application/merge-patch+json",
-        body: { metadata: { resourceVersion }, spec: { taints: all.filter((one) => !own.includes(one)) } },
+        body: { metadata: { resourceVersion }, spec: { taints: all.filter((taint) => !own.includes(taint)) } },
       },
     },
   ]

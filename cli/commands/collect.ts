@@ -56,26 +56,26 @@ interface CollectContext {
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
 export async function runCollectCommand(options: CollectOptions): Promise<number> {
-  const sinceSeconds = secondsOf(options.since)
-  const logLimitBytes = mebibytes("--max-log-size", options.maxLogSize)
-  const limitBytes = mebibytes("--max-size", options.maxSize)
+  const sinceSeconds = parseSinceSeconds(options.since)
+  const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
+  const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
   const now = new Date()
   const directory = `troupe-collect-${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`
-  const place = await selectCluster(options)
-  const lab = place.lab === undefined ? undefined : getLabDirectory(place.lab)
-  const cluster = await clusterOf(options, place)
-  const toStdout = options.out === "-"
+  const selection = await selectCluster(options)
+  const lab = selection.lab === undefined ? undefined : getLabDirectory(selection.lab)
+  const cluster = await connectToCluster(options, selection)
+  const usesStdout = options.out === "-"
   const file = options.out ?? `${directory}.tar.gz`
-  const output = toStdout ? process.stdout : await opened(file)
+  const output = usesStdout ? process.stdout : await openOutput(file)
   const archive = startSupportArchive(output, directory, now.getTime(), limitBytes)
   const { troupeNamespace: namespace } = options
   const errors = cluster.ok ? [] : [`the cluster: ${cluster.error}`]
-  const collecting = { archive, scrubber: new SecretScrubber(), errors, namespace, sinceSeconds, logLimitBytes }
+  const context = { archive, scrubber: new SecretScrubber(), errors, namespace, sinceSeconds, logLimitBytes }
   try {
-    await collectAll(collecting, options, lab, cluster.ok ? cluster.value : undefined, now)
+    await collectAll(context, options, lab, cluster.ok ? cluster.value : undefined, now)
     await archive.finish()
   } catch (error) {
-    if (!toStdout) discard(file)
+    if (!usesStdout) discard(file)
     throw new UserError(`${file} cannot be written: ${describeSystemError(error)}`)
   } finally {
     if (cluster.ok) await cluster.value.close()
@@ -84,7 +84,7 @@ export async function runCollectCommand(options: CollectOptions): Promise<number
   const gaps =
     errors.length === 0 ? "" : `; ${pluralize(errors.length, "item")} could not be collected, see errors.txt in it`
   const size = `${(bytes / 1024 / 1024).toFixed(1)} MiB before compression`
-  printError(`${toStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
+  printError(`${usesStdout ? "the archive" : file}: ${files} files, ${size}${gaps}`)
   return exitCode.ok
 }
 
@@ -94,55 +94,57 @@ function discard(file: string): void {
 }
 
 async function collectAll(
-  collecting: CollectContext,
+  context: CollectContext,
   options: CollectOptions,
   lab: string | undefined,
   connection: Cluster | undefined,
   now: Date,
 ): Promise<void> {
-  const { namespace } = collecting
+  const { namespace } = context
   const version = await connection?.request({ verb: "get", path: "/version", resource: "version" })
-  if (version && !version.ok) collecting.errors.push(`the cluster: ${version.error.message}`)
+  if (version && !version.ok) context.errors.push(`the cluster: ${version.error.message}`)
   // Continue if the API server refused this request, but not if it is unreachable.
   const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
-  const lists = cluster ? await readObjects(cluster, collecting) : []
+  const lists = cluster ? await readObjects(cluster, context) : []
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
   const redacted = lists.map(({ file, objects }) => ({
     file,
-    objects: objects.map((object) => redactObject(object, noting(collecting))),
+    objects: objects.map((object) => redactObject(object, createSecretRecorder(context))),
   }))
-  const about = describeCollection(collecting, options, connection, version?.ok ? version.value : undefined, now)
-  await add(collecting, "about.json", about)
-  for (const { file, objects } of redacted) await addObjects(collecting, file, objects)
+  const about = describeCollection(context, options, connection, version?.ok ? version.value : undefined, now)
+  await add(context, "about.json", about)
+  for (const { file, objects } of redacted) await addObjects(context, file, objects)
   const all = lists.flatMap(({ objects }) => objects)
-  if (all.length > 0) await addExplanations(collecting, all)
+  if (all.length > 0) await addExplanations(context, all)
   const pods = selectDaemonPods(lists.find(({ file }) => file === "pods")?.objects ?? [])
-  if (cluster && lab === undefined) for (const pod of pods) await addLogs(collecting, cluster, pod)
-  if (lab !== undefined) await addLabLogs(collecting, lab)
+  if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
+  if (lab !== undefined) await addLabLogs(context, lab)
   const daemons = [
-    ...(options.socket ?? []).map((path) => ({ name: nameOf(path), transports: [createSocketTransport(path)] })),
-    ...(lab === undefined ? [] : labDaemons(collecting, lab)),
+    ...(options.socket ?? []).map((path) => ({ name: getSocketName(path), transports: [createSocketTransport(path)] })),
+    ...(lab === undefined ? [] : listLabDaemons(context, lab)),
     ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
-    ...(cluster && lab === undefined ? pods.filter(({ running }) => running).map(daemonOf(cluster, namespace)) : []),
+    ...(cluster && lab === undefined
+      ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
+      : []),
   ]
-  for (const daemon of daemons) await addDaemon(collecting, daemon)
-  if (options.local) await addLocal(collecting)
-  const { archive, errors } = collecting
+  for (const daemon of daemons) await addDaemon(context, daemon)
+  if (options.local) await addLocal(context)
+  const { archive, errors } = context
   for (const name of archive.counts().omitted)
     errors.push(`${name} was omitted because the archive has reached --max-size`)
-  const { skipped } = collecting.scrubber
+  const { skipped } = context.scrubber
   if (skipped > 0)
     errors.push(`${skipped} possible secrets were redacted where they were found, but copies in other files may remain`)
-  if (errors.length > 0) await archive.addLast("errors.txt", collecting.scrubber.clean(`${errors.join("\n")}\n`))
+  if (errors.length > 0) await archive.addLast("errors.txt", context.scrubber.clean(`${errors.join("\n")}\n`))
 }
 
 /** Adds a file after removing all known secrets from it. */
 async function add({ archive, scrubber }: CollectContext, name: string, content: string): Promise<void> {
-  await archive.add(safe(name), scrubber.clean(content))
+  await archive.add(sanitizePath(name), scrubber.clean(content))
 }
 
 /** Sanitizes a path, because object names from the server are untrusted. */
-const safe = (name: string): string =>
+const sanitizePath = (name: string): string =>
   name
     .split("/")
     .map((part) => part.replaceAll(/[^A-Za-z0-9._@+=-]/g, "_").replace(/^\.+$/, "_"))
@@ -187,60 +189,64 @@ async function readObjects(cluster: Cluster, { namespace, errors }: CollectConte
 // The maximum number of objects in a YAML file. YAML is easier to read than JSON, but too slow for large lists.
 const yamlUpTo = 500
 
-async function addObjects(collecting: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {
+async function addObjects(context: CollectContext, file: string, items: readonly JsonObject[]): Promise<void> {
   if (items.length <= yamlUpTo) {
     const list = { apiVersion: "v1", kind: "List", items }
-    await add(collecting, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
+    await add(context, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
   } else {
     const lines = items.map(stringifyExactJson).join(",\n")
-    await add(collecting, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
+    await add(context, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
   }
 }
 
-async function addExplanations(collecting: CollectContext, all: readonly JsonObject[]): Promise<void> {
-  const { namespace: installNamespace } = collecting
+async function addExplanations(context: CollectContext, all: readonly JsonObject[]): Promise<void> {
+  const { namespace: installNamespace } = context
   const result = explainAllServices(all, {
     installNamespace,
     loadBalancerClass: findLoadBalancerClass(all, installNamespace),
   })
-  for (const { name, content } of result.files) await add(collecting, `explain/${name}`, content)
-  collecting.errors.push(...result.failures)
+  for (const { name, content } of result.files) await add(context, `explain/${name}`, content)
+  context.errors.push(...result.failures)
 }
 
-async function addLogs(collecting: CollectContext, cluster: Cluster, pod: DaemonPod): Promise<void> {
-  const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = collecting
+async function addLogs(context: CollectContext, cluster: Cluster, pod: DaemonPod): Promise<void> {
+  const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = context
   for (const container of pod.containers) {
-    for (const previous of pod.restarted.has(container) ? [false, true] : [false]) {
-      const name = `pods/${pod.name}/${container}${previous ? ".previous" : ""}.log`
-      const read = await readLog(cluster, pod.name, container, previous, { namespace, sinceSeconds, limitBytes })
+    for (const isPrevious of pod.restarted.has(container) ? [false, true] : [false]) {
+      const name = `pods/${pod.name}/${container}${isPrevious ? ".previous" : ""}.log`
+      const read = await readLog(cluster, pod.name, container, isPrevious, { namespace, sinceSeconds, limitBytes })
       if ("failure" in read) errors.push(`${name}: ${read.failure}`)
-      else await add(collecting, name, redactedText(collecting, read.text))
+      else await add(context, name, redactAndRecord(context, read.text))
     }
   }
 }
 
-async function addLabLogs(collecting: CollectContext, directory: string): Promise<void> {
-  for (const file of filesIn(directory, ".log")) {
-    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), collecting.logLimitBytes)
-    await add(collecting, `pods/${file}`, redactedText(collecting, withTruncationNote(tail)))
+async function addLabLogs(context: CollectContext, directory: string): Promise<void> {
+  for (const file of listFiles(directory, ".log")) {
+    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
+    await add(context, `pods/${file}`, redactAndRecord(context, withTruncationNote(tail)))
   }
 }
 
-const redactedText = (collecting: CollectContext, text: string): string => redactText(text, noting(collecting))
-const noting =
+const redactAndRecord = (context: CollectContext, text: string): string =>
+  redactText(text, createSecretRecorder(context))
+const createSecretRecorder =
   ({ scrubber }: CollectContext) =>
-  (secret: string, certain: boolean): void =>
-    scrubber.add(secret, certain)
+  (secret: string, isCertain: boolean): void =>
+    scrubber.add(secret, isCertain)
 
-function labDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
-  const sockets = filesIn(directory, ".debug.sock")
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
+  const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
-  return sockets.map((file) => ({ name: nameOf(file), transports: [createSocketTransport(`${directory}/${file}`)] }))
+  return sockets.map((file) => ({
+    name: getSocketName(file),
+    transports: [createSocketTransport(`${directory}/${file}`)],
+  }))
 }
 
-const nameOf = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
+const getSocketName = (path: string): string => (path.split("/").at(-1) ?? path).replace(/(\.debug)?\.sock$/, "")
 
-function filesIn(directory: string, ending: string): readonly string[] {
+function listFiles(directory: string, ending: string): readonly string[] {
   try {
     return fs
       .readdirSync(directory)
@@ -255,7 +261,7 @@ function filesIn(directory: string, ending: string): readonly string[] {
  * Returns the ways to reach a daemon's Pod. A speaker's health port listens on the node's loopback address, so only
  * port forwarding can reach it.
  */
-const daemonOf =
+const createPodConnector =
   (cluster: Cluster, namespace: string) =>
   ({ name, component, healthPort }: DaemonPod): DaemonToCollect => ({
     name,
@@ -265,21 +271,21 @@ const daemonOf =
     ],
   })
 
-async function addDaemon(collecting: CollectContext, daemon: DaemonToCollect): Promise<void> {
+async function addDaemon(context: CollectContext, daemon: DaemonToCollect): Promise<void> {
   const { files, failures } = await collectDaemon(daemon)
   for (const [file, content] of Object.entries(files))
-    await add(collecting, `daemons/${daemon.name}/${file}`, redactedText(collecting, content))
-  collecting.errors.push(...failures.map((failure) => `daemons/${failure}`))
+    await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))
+  context.errors.push(...failures.map((failure) => `daemons/${failure}`))
 }
 
-async function addLocal(collecting: CollectContext): Promise<void> {
-  for await (const { file, content, failure } of readLocalFiles(collecting.logLimitBytes)) {
-    if (content !== undefined) await add(collecting, `local/${file}`, content)
-    if (failure !== undefined) collecting.errors.push(`local/${file}: ${failure}`)
+async function addLocal(context: CollectContext): Promise<void> {
+  for await (const { file, content, failure } of readLocalFiles(context.logLimitBytes)) {
+    if (content !== undefined) await add(context, `local/${file}`, content)
+    if (failure !== undefined) context.errors.push(`local/${file}: ${failure}`)
   }
 }
 
-async function clusterOf(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
+async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
   const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
   // Without a cluster, only --socket and --local give something to collect.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
@@ -287,7 +293,7 @@ async function clusterOf(options: CollectOptions, { kubeconfig, context }: Clust
 }
 
 /** Creates the file with mode 0600, because it describes the user's network. */
-function opened(file: string): Promise<fs.WriteStream> {
+function openOutput(file: string): Promise<fs.WriteStream> {
   const stream = fs.createWriteStream(file, { mode: 0o600 })
   return new Promise((resolve, reject) => {
     stream.once("open", () => resolve(stream))
@@ -295,14 +301,14 @@ function opened(file: string): Promise<fs.WriteStream> {
   })
 }
 
-function secondsOf(since: string | undefined): number | undefined {
+function parseSinceSeconds(since: string | undefined): number | undefined {
   if (since === undefined) return undefined
   const ms = parseDurationMs(since)
   if (ms === undefined || ms < 1000) throw new UserError(`--since ${since}: expected a duration such as 90m or 24h`)
   return Math.floor(ms / 1000)
 }
 
-function mebibytes(flag: string, text: string): number {
+function parseMibAsBytes(flag: string, text: string): number {
   const number = Number(text)
   if (!(number > 0 && number <= 100_000)) throw new UserError(`${flag} ${text}: expected a number of MiB`)
   return Math.floor(number * 1024 * 1024)

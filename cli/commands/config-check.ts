@@ -33,23 +33,23 @@ export interface ConfigCheckOptions extends ClusterOptions {
 export async function runConfigCheckCommand(options: ConfigCheckOptions): Promise<number> {
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
-  const { unrendered, namespace: ofFiles = defaultTroupeNamespace } = parsed
+  const { unrendered, namespace: fileNamespace = defaultTroupeNamespace } = parsed
   // Without files, check the cluster. With files and a named cluster, check the result of applying them.
   const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
   const installNamespace =
-    options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, ofFiles) : ofFiles)
+    options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, fileNamespace) : fileNamespace)
   const cluster = usesCluster
     ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
     : undefined
   const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
   const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
-    .map((object) => ({ object, lineOf: () => 1 }))
-  const complete = cluster !== undefined && cluster.warnings.length === 0
+    .map((object) => ({ object, findLine: () => 1 }))
+  const isComplete = cluster !== undefined && cluster.warnings.length === 0
   const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
     mode,
     installNamespace,
-    complete,
+    isComplete,
     unrendered,
   })
   const warnings: readonly ManifestFinding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
@@ -57,11 +57,11 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const checked =
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length
   if (checked + unrendered.length === 0 && report.valid) {
-    for (const one of whole.findings) printError(describeFinding(one))
+    for (const finding of whole.findings) printError(describeFinding(finding))
     throw new UserError(
       filename.length === 0
         ? `the cluster has no ${metallbGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
-        : `no ${metallbGroup} resource in ${filename.join(", ")}${kindsIn(parsed.manifests)}: nothing was checked`,
+        : `no ${metallbGroup} resource in ${filename.join(", ")}${describeKinds(parsed.manifests)}: nothing was checked`,
     )
   }
   if (isStructuredOutput(output)) printStructured(output, whole)
@@ -70,7 +70,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
 }
 
 /** Lists the kinds that the files contain, to reveal a wrong file. */
-function kindsIn(manifests: readonly Manifest[]): string {
+function describeKinds(manifests: readonly Manifest[]): string {
   const kinds = [...new Set(manifests.map(({ object }) => asString(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`

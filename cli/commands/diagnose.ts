@@ -22,10 +22,12 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
   let found: readonly Diagnosis[] = []
   async function attempt() {
-    const earlier = new Map(found.map((one) => [one.service, one]))
+    const earlier = new Map(found.map((diagnosis) => [diagnosis.service, diagnosis]))
     const later = await diagnoseServices(name, { ...options, signal, onProgress: showProgress }).finally(clearProgress)
     // If the timeout interrupts an attempt, keep the results of the previous one.
-    found = later.map((one) => (signal.aborted && one.state === "unknown" ? (earlier.get(one.service) ?? one) : one))
+    found = later.map((diagnosis) =>
+      signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
+    )
     return summarizeChecks(found.flatMap(({ checks }) => checks))
   }
   const { exitCode } = await repeatUntilOk(

@@ -6,16 +6,17 @@ import { addClusterScopedOptions, addDaemonOptions, createOutputOption } from ".
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
 /** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
-const nodeIn = (words: readonly string[]): string | undefined => parseCommandTarget(words, ["node"]).name ?? words[0]
+const parseNodeName = (words: readonly string[]): string | undefined =>
+  parseCommandTarget(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  const common = (command: TroupeCommand): TroupeCommand =>
+  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
     addClusterScopedOptions(addDaemonOptions(command))
       .option("--wait", "Wait until the change has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())
-  common(program.command("drain [node...]"))
+  addCommonOptions(program.command("drain [node...]"))
     .description("Move a node's addresses and routes to other nodes")
     .option("--undo", "Same as undrain")
     .option("--force", "Drain even if an address becomes unreachable")
@@ -29,12 +30,12 @@ Layer 2: the standby node announces each address before this node stops. This ta
 
 ${codes}`)
     .action(async (words: string[], options) =>
-      exit(await (await import("./drain.ts")).runDrainCommand(nodeIn(words), options)),
+      exit(await (await import("./drain.ts")).runDrainCommand(parseNodeName(words), options)),
     )
-  common(program.command("undrain [node...]"))
+  addCommonOptions(program.command("undrain [node...]"))
     .description("Let a drained node announce again")
     .notes(codes)
     .action(async (words: string[], options) =>
-      exit(await (await import("./drain.ts")).runDrainCommand(nodeIn(words), { ...options, undo: true })),
+      exit(await (await import("./drain.ts")).runDrainCommand(parseNodeName(words), { ...options, undo: true })),
     )
 }

@@ -9,13 +9,17 @@ const tries = 5
  * Adds or removes the drain taint, and keeps other taints.
  * @throws {UserError} if the Node cannot be read or patched.
  */
-export async function taintForDrain(cluster: Pick<Cluster, "request">, node: string, drained: boolean): Promise<void> {
+export async function taintForDrain(
+  cluster: Pick<Cluster, "request">,
+  node: string,
+  isDrained: boolean,
+): Promise<void> {
   const at = { path: `/api/v1/nodes/${node}`, resource: "nodes" }
   for (let left = tries; ; left--) {
     const read = await cluster.request({ verb: "get", ...at })
     if (!read.ok) throw new UserError(`cannot read Node ${node}: ${read.error.message}`)
     const others = asArray(getObjectAt(read.value, "spec")["taints"]).filter(
-      (one) => isObject(one) && one["key"] !== drainTaint,
+      (taint) => isObject(taint) && taint["key"] !== drainTaint,
     )
     const { resourceVersion } = getObjectAt(read.value, "metadata")
     const written = await cluster.request({
@@ -25,12 +29,12 @@ export async function taintForDrain(cluster: Pick<Cluster, "request">, node: str
       body: {
         // With the resourceVersion, the patch fails instead of overwriting a concurrent change.
         metadata: { resourceVersion },
-        spec: { taints: drained ? [...others, { key: drainTaint, effect: "NoSchedule" }] : others },
+        spec: { taints: isDrained ? [...others, { key: drainTaint, effect: "NoSchedule" }] : others },
       },
     })
     if (written.ok) return
-    const conflict = written.error.kind === "refused" && written.error.status === 409
-    if (!conflict || left === 0)
+    const isConflict = written.error.kind === "refused" && written.error.status === 409
+    if (!isConflict || left === 0)
       throw new UserError(`cannot change the taints of Node ${node}: ${written.error.message}`)
   }
 }

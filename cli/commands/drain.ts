@@ -34,8 +34,8 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
   return withDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
     const [silent] = missing
     if (silent !== undefined && node !== undefined) throw new UserError(silent)
-    if (options.status === true && node === undefined) return statusOfAll(daemons, missing, options.output)
-    const speaker = onlySpeaker(daemons)
+    if (options.status === true && node === undefined) return printAllStatuses(daemons, missing, options.output)
+    const speaker = selectOnlySpeaker(daemons)
     const action = options.status === true ? "status" : options.undo === true ? "undo" : "drain"
     const initial = await applyAction(speaker, action, options)
     const isDone = ({ command, ineligibleReason, done }: DrainStatus) =>
@@ -57,7 +57,7 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
 }
 
 /** Prints the drain status of every speaker. */
-async function statusOfAll(
+async function printAllStatuses(
   daemons: readonly Daemon[],
   missing: readonly string[],
   output: OutputFormat,
@@ -66,12 +66,12 @@ async function statusOfAll(
   const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
   if (isStructuredOutput(output)) printStructured(output, all.length === 1 ? all[0] : all)
   else print(all.map(describeDrain).join("\n"))
-  for (const one of missing) printError(`troupe: ${one}`)
+  for (const error of missing) printError(`troupe: ${error}`)
   return missing.length > 0 ? exitCode.unknown : exitCode.ok
 }
 
 /** Returns the only selected speaker. A drain moves traffic, so an ambiguous selection is an error. */
-function onlySpeaker(daemons: readonly Daemon[]): Daemon {
+function selectOnlySpeaker(daemons: readonly Daemon[]): Daemon {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const [only] = speakers
   if (only === undefined) throw new UserError("No speaker found.")
@@ -85,12 +85,12 @@ async function applyAction(
   action: "status" | "drain" | "undo",
   options: DrainOptions,
 ): Promise<DrainStatus> {
-  const force = options.force === true
-  if (action === "status" || typeof at === "string") return requestDrain(at, action, force)
+  const isForced = options.force === true
+  if (action === "status" || typeof at === "string") return requestDrain(at, action, isForced)
   if (!("connect" in at)) throw new UserError("Draining needs a cluster, or --socket with the speaker's debug socket.")
   const before = await requestDrain(at, "status", false)
   const stranded = before.services.filter(({ isOnlyCandidate, state }) => isOnlyCandidate && state === "announced")
-  if (action === "drain" && stranded.length > 0 && !force) {
+  if (action === "drain" && stranded.length > 0 && !isForced) {
     const names = stranded.slice(0, 5).map(({ service }) => service)
     const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)

@@ -25,18 +25,18 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
     }
     throw new UserError("No controller responded in time.")
   })
-  const node = status.nodes.find((one) => one.node === name)
+  const node = status.nodes.find((verdict) => verdict.node === name)
   if (node === undefined) throw new UserError(`Node ${name} not found.`)
   if (isStructuredOutput(options.output)) printStructured(options.output, node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.failed : exitCode.ok
 }
 
-function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number], fences: boolean): string {
+function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number], isFencing: boolean): string {
   const reason = reasons.join("; ")
   if (!dead) return `${node} does not count as dead: ${reason}`
-  const then = fences
+  const consequence = isFencing
     ? "Its Pods get no requests from Services until it answers again."
     : "Its Pods get requests until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes them at once."
-  return `${node} counts as dead${reason === "" ? "" : `: ${reason}`}\n${then}`
+  return `${node} counts as dead${reason === "" ? "" : `: ${reason}`}\n${consequence}`
 }

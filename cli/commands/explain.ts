@@ -60,12 +60,12 @@ async function explainOne(
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-  const statuses = responses.flatMap((one) => ("status" in one ? [one.status] : []))
+  const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
   const live = collectLiveState(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
-  const reports = responses.map((one) => ("status" in one ? liveOf(one.status, key) : one))
-  const problem = problemWith(key, { objects, installNamespace, loadBalancerClass, statuses })
+  const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
+  const problem = findProblem(key, { objects, installNamespace, loadBalancerClass, statuses })
   return omitUndefined({
     problem,
     ...explanation,
@@ -75,21 +75,21 @@ async function explainOne(
 }
 
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
-function problemWith(
+function findProblem(
   key: string,
   gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
-  const knowledge = buildDiagnosisIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
-  const known = knowledge.getInput(key)
-  const found = known && diagnose(known)
+  const index = buildDiagnosisIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
+  const input = index.getInput(key)
+  const found = input && diagnose(input)
   return found?.state === "broken" ? found.line : undefined
 }
 
 /** Returns true if the Service is announced, or needs no address from Troupe. */
 function isServed({ allocation, announcements }: ServiceExplanation): boolean {
   if (allocation.state === "waiting") return false
-  const announced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
-  return allocation.state !== "assigned" || announced
+  const isAnnounced = announcements.layer2 !== undefined || announcements.nodes.some(({ bgp }) => bgp.announces)
+  return allocation.state !== "assigned" || isAnnounced
 }
 
 /** Queries the speakers of --socket and of a lab. */
@@ -97,8 +97,8 @@ async function querySpeakers(options: ExplainCommandOptions, service: string): P
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))
   const { lab } = state === undefined ? await selectCluster(options) : {}
-  const ofLab = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
-  const speakers = [...named, ...ofLab.filter(({ component }) => component === "speaker")]
+  const labDaemons = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
+  const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
   return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))
 }
 
@@ -119,8 +119,8 @@ async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answ
   }
 }
 
-function liveOf(status: SpeakerStatus, key: string): SpeakerReport {
-  const service = status.services.find((one) => one.key === key)
+function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
+  const service = status.services.find((entry) => entry.key === key)
   return {
     node: status.node,
     layer2: service?.layer2.announced ?? false,
@@ -141,40 +141,45 @@ type FullExplanation = ServiceExplanation & {
 export function describeExplanation(explanation: FullExplanation): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
-  const has = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
+  const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`
   const lines = [
     ...(problem === undefined ? [] : [problem, `For the fix, run: troupe diagnose service ${service}`, ""]),
-    `Service ${service} ${has}${pool === undefined ? "" : ` from pool ${pool.replaceAll("\n", "\\n")}`}`,
+    `Service ${service} ${assignment}${pool === undefined ? "" : ` from pool ${pool.replaceAll("\n", "\\n")}`}`,
     "",
     "Request",
   ]
-  const item = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
-  request.forEach(item)
+  const addItem = (text: string) => lines.push(`  ${text.replaceAll("\n", "\n    ")}`)
+  request.forEach(addItem)
   lines.push("", "Allocation")
-  allocation.reasons.forEach(item)
-  if (allocation.rule !== undefined) item(allocation.rule)
-  allocation.due?.forEach(item)
-  if (sharesWith.length > 0) item(`shares it with ${sharesWith.join(", ")}`)
+  allocation.reasons.forEach(addItem)
+  if (allocation.rule !== undefined) addItem(allocation.rule)
+  allocation.due?.forEach(addItem)
+  if (sharesWith.length > 0) addItem(`shares it with ${sharesWith.join(", ")}`)
   if (allocation.pools.length > 0) lines.push("", "Candidate pools")
-  for (const { pool, result } of allocation.pools) item(`${pool}: ${result}`)
+  for (const { pool, result } of allocation.pools) addItem(`${pool}: ${result}`)
   const { layer2, election, nodes } = announcements
   lines.push("", `Layer 2 announcer: ${layer2 ?? "none"}`)
-  election.forEach(item)
+  election.forEach(addItem)
   for (const { node, layer2 } of nodes)
-    item(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.reasons.join("; ")}`)
+    addItem(`${node} ${layer2.announces ? "answers" : "does not"}: ${layer2.reasons.join("; ")}`)
   lines.push(
     "",
     `BGP announcers: ${nodes.flatMap(({ node, bgp }) => (bgp.announces ? [node] : [])).join(", ") || "none"}`,
   )
   for (const { node, bgp } of nodes)
-    item(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.reasons.join("; ")}`)
+    addItem(`${node} ${bgp.announces ? "announces" : "does not"}: ${bgp.reasons.join("; ")}`)
   if (live.length > 0) lines.push("", "Reported by the speakers")
-  for (const one of live) {
-    if ("failure" in one) item(`${one.speaker}: ${one.failure}`)
+  for (const report of live) {
+    if ("failure" in report) addItem(`${report.speaker}: ${report.failure}`)
     else {
-      const does = [...(one.layer2 ? ["answers ARP and NDP"] : []), ...(one.bgp ? ["announces by BGP"] : [])]
-      const sessions = one.sessions.length === 0 ? "" : `; sessions: ${one.sessions.join(", ")}`
-      item(`${one.node}: ${does.join(", ") || "announces nothing"} (${one.reasons.join("; ")})${sessions}`)
+      const activities = [
+        ...(report.layer2 ? ["answers ARP and NDP"] : []),
+        ...(report.bgp ? ["announces by BGP"] : []),
+      ]
+      const sessions = report.sessions.length === 0 ? "" : `; sessions: ${report.sessions.join(", ")}`
+      addItem(
+        `${report.node}: ${activities.join(", ") || "announces nothing"} (${report.reasons.join("; ")})${sessions}`,
+      )
     }
   }
   if (notes.length > 0) lines.push("")

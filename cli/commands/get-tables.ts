@@ -14,7 +14,7 @@ interface Row {
 
 type Listing = (model: ViewModel, couldRead: (...kinds: readonly string[]) => boolean) => readonly Row[]
 
-const services: Listing = (model, couldRead) =>
+const listServices: Listing = (model, couldRead) =>
   model.services.map((service) => {
     const { key, addresses, pool, ports, problem } = service
     const [namespace, name = ""] = key.split("/")
@@ -45,7 +45,7 @@ const services: Listing = (model, couldRead) =>
     }
   })
 
-const pools: Listing = (model, couldRead) =>
+const listPools: Listing = (model, couldRead) =>
   model.pools.map(({ name, autoAssign, ranges, usage: counted }) => {
     const usage = couldRead("Service") ? counted : undefined
     const addresses = ranges.map(({ text }) => text)
@@ -64,16 +64,16 @@ const pools: Listing = (model, couldRead) =>
     }
   })
 
-const peers: Listing = (model, couldRead) =>
+const listPeers: Listing = (model, couldRead) =>
   model.routers.map(({ name, address, asn }) => {
     const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ router }) => router === name) : undefined
     const down = sessions?.filter(({ up }) => !up)
     return {
       item: { name, address, asn, sessions },
-      columns: { NAME: name, ADDRESS: address, ASN: asn, "SESSIONS-UP": sessions && upOfAll(sessions) },
+      columns: { NAME: name, ADDRESS: address, ASN: asn, "SESSIONS-UP": sessions && formatSessionsUp(sessions) },
       wide: {
         "DOWN-ON": down?.map(({ node }) => node).join(),
-        "LAST-ERROR": down && (down.find((one) => one.lastError)?.lastError ?? ""),
+        "LAST-ERROR": down && (down.find((session) => session.lastError)?.lastError ?? ""),
       },
     }
   })
@@ -86,7 +86,7 @@ const speakerStates = {
   "not-known": "Unknown",
 }
 
-const nodes: Listing = (model, couldRead) =>
+const listNodes: Listing = (model, couldRead) =>
   model.nodes.map(({ name, addresses, speaker: state, problem: ineligibleReason }) => {
     const speaker = speakerStates[state]
     const sessions = couldRead("BGPSessionState") ? model.sessions.filter(({ node }) => node === name) : undefined
@@ -102,19 +102,19 @@ const nodes: Listing = (model, couldRead) =>
         SPEAKER: ineligibleReason === undefined ? speaker : `${speaker},Ineligible`,
         "L2-SERVICES": layer2Services,
         "BGP-SERVICES": bgpServices,
-        "SESSIONS-UP": sessions && upOfAll(sessions),
+        "SESSIONS-UP": sessions && formatSessionsUp(sessions),
       },
       wide: { ADDRESS: addresses.join(), REASON: ineligibleReason ?? "" },
     }
   })
 
-const upOfAll = (sessions: readonly SessionModel[]): string =>
+const formatSessionsUp = (sessions: readonly SessionModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
 /** The rows of `troupe get`, by resource type. */
 export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
-  service: services,
-  pool: pools,
-  peer: peers,
-  node: nodes,
+  service: listServices,
+  pool: listPools,
+  peer: listPeers,
+  node: listNodes,
 }

@@ -22,26 +22,26 @@ interface ReplayOptions extends DaemonOptions {
 export async function runHistoryReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
     files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await fetchRecordings(options)
-  const replays = recordings.map((recording) => ({ by: recording.name, ...replayed(recording) }))
+  const replays = recordings.map((recording) => ({ by: recording.name, ...replayRecording(recording) }))
   const differences = replays
-    .flatMap(({ by, nodeName = by, differences: own }) => own.map((one) => ({ by: nodeName, ...one })))
+    .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (of: (one: ReplayResult) => number) => replays.reduce((sum, one) => sum + of(one), 0)
-  const [same, unknown] = [count((one) => one.same), count((one) => one.unknown)]
+  const count = (select: (replay: ReplayResult) => number) => replays.reduce((sum, replay) => sum + select(replay), 0)
+  const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printStructured(options.output, { same, unknown, differences })
   else {
-    if (differences.length > 0) print(formatTable(differences.flatMap(rowsOf)))
+    if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
     if (unknown > 0) print(`${unknown} cannot be replayed because their inputs were not recorded`)
   }
-  for (const one of silent) printError(`troupe: ${one}`)
+  for (const error of silent) printError(`troupe: ${error}`)
   if (differences.length > 0) return exitCode.failed
   return silent.length > 0 || same === 0 ? exitCode.unknown : exitCode.ok
 }
 
 async function fetchRecordings(options: ReplayOptions) {
   return withDaemons(options, async ({ daemons, missing }) => {
-    const { responses, silent } = await fetchHistories(daemons, { subjects: [], facts: true })
+    const { responses, silent } = await fetchHistories(daemons, { subjects: [], includesFacts: true })
     const recordings = responses.map(
       ({ history: { name, entries } }): HistoryRecording => ({ name, entries: parseRecordedEntries(entries) }),
     )
@@ -49,7 +49,7 @@ async function fetchRecordings(options: ReplayOptions) {
   })
 }
 
-function replayed({ name, entries }: HistoryRecording): ReplayResult {
+function replayRecording({ name, entries }: HistoryRecording): ReplayResult {
   try {
     return replayDecisions(entries)
   } catch (thrown) {
@@ -61,7 +61,7 @@ function replayed({ name, entries }: HistoryRecording): ReplayResult {
   }
 }
 
-const rowsOf = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
   [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]

@@ -32,7 +32,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
   const { name } = target
-  const names = await namesOf(target, options)
+  const names = await resolveSubjects(target, options)
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
     // The state at a given time depends on all earlier entries.
@@ -41,19 +41,22 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
       daemons,
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
-    if (atMs !== undefined) showMoment(entries, atMs, responses, options.output)
+    if (atMs !== undefined) printHistoricalState(entries, atMs, responses, options.output)
     else if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
     else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
     else if (entries.length > 0) print(formatEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
-    for (const one of [...missing, ...silent]) printError(`troupe: ${one}`)
+    for (const error of [...missing, ...silent]) printError(`troupe: ${error}`)
     if (options.follow === true) await printNewEntries(responses, subjects, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
 /** Returns the names to search for. An empty list means everything. */
-async function namesOf({ type = "service", name }: CommandTarget, options: HistoryOptions): Promise<readonly string[]> {
+async function resolveSubjects(
+  { type = "service", name }: CommandTarget,
+  options: HistoryOptions,
+): Promise<readonly string[]> {
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
     const isScoped = type === "service" && namespace !== undefined
@@ -86,19 +89,18 @@ async function queryHistories(
   return { ...second, entries: all.filter((entry) => relevant.has(entry)), subjects: more }
 }
 
-function showMoment(
+function printHistoricalState(
   entries: readonly SourcedHistoryEntry[],
   atMs: number,
   responses: Histories["responses"],
   output: OutputFormat,
 ): void {
-  const moment = reconstructState(entries, atMs)
-  const unsure = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
-  for (const { history } of unsure)
+  const state = reconstructState(entries, atMs)
+  const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
+  for (const { history } of incomplete)
     printError(
       `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
-  if (isStructuredOutput(output))
-    printStructured(output, { ...moment, addresses: Object.fromEntries(moment.addresses) })
-  else print(describeHistoricalState(moment))
+  if (isStructuredOutput(output)) printStructured(output, { ...state, addresses: Object.fromEntries(state.addresses) })
+  else print(describeHistoricalState(state))
 }

@@ -34,7 +34,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
     const read = async (collections: readonly Collection[]) => {
-      for (const found of await Promise.all(collections.map((one) => listCollection(cluster, one))))
+      for (const found of await Promise.all(collections.map((collection) => listCollection(cluster, collection))))
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }

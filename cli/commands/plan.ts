@@ -37,7 +37,7 @@ export interface PlanCommandOptions extends ClusterOrFilesOptions {
 export async function runPlanCommand(options: PlanCommandOptions): Promise<number> {
   const { output } = options
   const files = await loadManifests(options.filename, options.recursive ?? false)
-  const { manifests, namespace: ofFiles = defaultTroupeNamespace } = files
+  const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0)
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
@@ -45,21 +45,21 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const state = options.state && (await readState(options.state))
   const installNamespace =
     options.troupeNamespace ??
-    (state ? (inferInstallNamespace(state) ?? ofFiles) : await findTroupeNamespace(options, ofFiles))
+    (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findTroupeNamespace(options, fileNamespace))
   const { objects, warnings, namespace } = state
-    ? fromState(state, installNamespace)
+    ? toCurrentObjects(state, installNamespace)
     : await readCurrentObjects(options, installNamespace)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const result = planChanges(
     objects,
-    manifests.map((one) => withNamespace(one, options.namespace ?? namespace)),
+    manifests.map((manifest) => withNamespace(manifest, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
   const whole = { ...result, notes: [...warnings, ...result.notes] }
   if (isStructuredOutput(output)) printStructured(output, whole)
   else print(describePlan(whole))
-  const unwanted = !result.valid || (options.exitCode === true && result.services.length > 0)
-  return unwanted ? exitCode.failed : exitCode.ok
+  const hasFailed = !result.valid || (options.exitCode === true && result.services.length > 0)
+  return hasFailed ? exitCode.failed : exitCode.ok
 }
 
 function withNamespace(manifest: Manifest, namespace: string): Manifest {
@@ -79,7 +79,7 @@ async function readState(files: readonly string[]): Promise<readonly JsonObject[
   return manifests.map(({ object }) => object)
 }
 
-const fromState = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
+const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
   objects: createObjectSet(objects, installNamespace),
   namespace: "default",
   warnings: [],
@@ -92,7 +92,7 @@ export async function readCurrentObjects(
   more: readonly Collection[] = [],
 ): Promise<CurrentObjects> {
   const { state } = options
-  if (state !== undefined) return fromState(await readState(state), installNamespace)
+  if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
   // Imported lazily, since --state needs no client.
   const { readCluster } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, warnings } = await readCluster(options, installNamespace, "everything", more)
@@ -127,32 +127,35 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Pl
 function describeChange({ service, addresses, pool, announcements, notes }: ServiceChange): readonly string[] {
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
-  const moved = before.join() !== after.join()
-  const waits = after.length === 0
+  const hasMoved = before.join() !== after.join()
+  const isPending = after.length === 0
   const from = pool === undefined ? "" : ` (pool ${pool})`
   const { layer2, bgp } = announcements
   return [
     `Service ${service}`,
-    moved
+    hasMoved
       ? `  address  ${list(before)} -> ${list(after)}${after.length > 0 ? from : ""}`
-      : `  address  ${waits ? "none" : `${list(after)}, stays`}`,
-    ...(moved || waits ? reasons.map(indented) : []),
-    ...layer2Line(layer2, moved),
-    ...layer2.reasons.map(indented),
-    ...bgp.stops.map((route) => `  bgp      - ${routeText(route)}`),
-    ...bgp.starts.map((route) => `  bgp      + ${routeText(route)}`),
-    ...bgp.reasons.map(indented),
+      : `  address  ${isPending ? "none" : `${list(after)}, stays`}`,
+    ...(hasMoved || isPending ? reasons.map(indent) : []),
+    ...describeLayer2Change(layer2, hasMoved),
+    ...layer2.reasons.map(indent),
+    ...bgp.stops.map((route) => `  bgp      - ${formatRoute(route)}`),
+    ...bgp.starts.map((route) => `  bgp      + ${formatRoute(route)}`),
+    ...bgp.reasons.map(indent),
     ...notes.map((note) => `  note: ${note}`),
   ]
 }
 
 /** Formats a change of the layer 2 node. An unchanged node is shown only if the address changes. */
-function layer2Line({ before, after }: ServiceChange["announcements"]["layer2"], moved: boolean): readonly string[] {
+function describeLayer2Change(
+  { before, after }: ServiceChange["announcements"]["layer2"],
+  hasMoved: boolean,
+): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
-  return moved && after !== undefined ? [`  layer 2  ${after}, stays`] : []
+  return hasMoved && after !== undefined ? [`  layer 2  ${after}, stays`] : []
 }
 
-const indented = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
+const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const routeText = ({ prefix, peers, nodes }: PlannedRoute): string =>
+const formatRoute = ({ prefix, peers, nodes }: PlannedRoute): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

@@ -16,9 +16,9 @@ import {
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
-const files = (description: string) => new Option("-f, --filename <path...>", description)
-const recursive = () => new Option("-R, --recursive", "Also read subdirectories")
-const state = () =>
+const createFilesOption = (description: string) => new Option("-f, --filename <path...>", description)
+const createRecursiveOption = () => new Option("-R, --recursive", "Also read subdirectories")
+const createStateOption = () =>
   new Option("--state <path...>", "Read the cluster's objects from files, as saved by kubectl get -o yaml").conflicts(
     clusterFlags,
   )
@@ -28,8 +28,8 @@ export function addPlanningCommands(program: TroupeCommand, exit: (code: number)
   const config = program.command("config").description("Validate the configuration")
   addClusterScopedOptions(addClusterOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
-    .addOption(files("Files, directories, or - (default: the cluster's resources)"))
-    .addOption(recursive())
+    .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
+    .addOption(createRecursiveOption())
     .addOption(createTroupeNamespaceOption())
     .addOption(new Option("--mode <mode>", "BGP implementation").choices(bgpModes).default("native"))
     .addOption(createOutputOption())
@@ -45,11 +45,11 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
 
   addClusterOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
-    .addOption(files("Files, directories, or -").makeOptionMandatory())
-    .addOption(recursive())
+    .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
+    .addOption(createRecursiveOption())
     .option("-n, --namespace <name>", "Namespace for Services that have none in their manifest")
     .addOption(createTroupeNamespaceOption())
-    .addOption(state())
+    .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
     .option("--exit-code", "Also exit with 2 if a Service would change")
     .addOption(createOutputOption())
@@ -64,7 +64,7 @@ could not be read.`)
 
   addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
-    .addOption(state())
+    .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
     .addOption(createOutputOption())

@@ -13,21 +13,21 @@ Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be complet
 
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  const common = (command: TroupeCommand): TroupeCommand =>
+  const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
     addWaitOptions(addDaemonOptions(command)).addOption(createOutputOption())
 
-  const status = addClusterScopedOptions(common(program.command("status")))
+  const status = addClusterScopedOptions(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (options) => exit(await (await import("./status.ts")).runStatusCommand(options)))
-  common(status.command("layer2").description("Show the announcing and standby nodes of each address"))
+  addCommonOptions(status.command("layer2").description("Show the announcing and standby nodes of each address"))
     .notes(`${daemonSelectionHelp}
 ${codes}`)
     .action(async (_: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).runStatusLayer2Command(command.optsWithGlobals())),
     )
-  common(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
+  addCommonOptions(status.command("bgp [peer]").description("Show all BGP sessions, or the details for one BGPPeer"))
     .option("--routes", "Compare the desired and the advertised routes of the peer")
     .addOption(
       new Option("--objects", "Read BGPSessionState objects instead of querying the speakers").conflicts([

@@ -50,7 +50,7 @@ const withSpeakers = <T>(
     return use(answers, errors)
   })
 
-const speakerReport = (options: StatusOptions): Promise<Report> =>
+const readSpeakerReport = (options: StatusOptions): Promise<Report> =>
   withSpeakers(options, (answers, errors) => {
     const statuses = answers.map(({ status }) => status)
     return {
@@ -60,18 +60,18 @@ const speakerReport = (options: StatusOptions): Promise<Report> =>
     }
   })
 
-async function clusterReport(options: StatusOptions): Promise<Report> {
-  const place = await selectCluster(options)
+async function readClusterReport(options: StatusOptions): Promise<Report> {
+  const selection = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
-      gatherClusterState(cluster, place, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
+      gatherClusterState(cluster, selection, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
     return { statuses: gathered.statuses, ...checkCluster(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
     // The speakers may be reachable although the objects cannot be read.
-    const report = await speakerReport(options)
+    const report = await readSpeakerReport(options)
     const message = `the Services, the controller and the configuration (${thrown.message})`
     return { ...report, checks: [...report.checks, { result: "unknown", message }] }
   }
@@ -98,7 +98,7 @@ async function waitUntilHealthy(
  * @throws {UserError} if no speaker responds.
  */
 export async function runStatusCommand(options: StatusOptions): Promise<number> {
-  const read = (await selectsAllDaemons(options)) ? clusterReport : speakerReport
+  const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
   const summary = summarizeChecks(checks)
@@ -120,7 +120,7 @@ async function showSpeakers(
   show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],
   query?: StatusQuery,
 ): Promise<number> {
-  await waitUntilHealthy(options, speakerReport)
+  await waitUntilHealthy(options, readSpeakerReport)
   return withSpeakers(
     options,
     async (answers, errors) => {
@@ -171,7 +171,7 @@ export interface StatusBgpOptions extends StatusOptions {
  * @throws {UserError} if no speaker responds, or none has a session with `peer`.
  */
 export async function runStatusBgpCommand(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
-  if (options.objects === true) return statusBgpByObjects(peer, options)
+  if (options.objects === true) return printSessionStates(peer, options)
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
   return showSpeakers(options, async (responses) => {
@@ -197,15 +197,15 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
       else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
       for (const problem of problems) print(`\n${problem}`)
     }
-    const up = ({ session, bfd }: SessionView): boolean =>
+    const isUp = ({ session, bfd }: SessionView): boolean =>
       session.state === "established" && (session.bfd ?? "up") === "up" && bfd.every(({ state }) => state === "up")
-    const isHealthy = problems.length === 0 && views.every(up)
+    const isHealthy = problems.length === 0 && views.every(isUp)
     return [{ result: isHealthy ? "passed" : "failed", message: "BGP is not healthy on all speakers" }]
   })
 }
 
 /** Prints the BGPSessionState objects. */
-function statusBgpByObjects(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
+function printSessionStates(peer: string | undefined, options: StatusBgpOptions): Promise<number> {
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")

@@ -15,7 +15,7 @@ export interface VersionOptions extends DaemonOptions {
   readonly output: OutputFormat
 }
 
-interface Running {
+interface RunningVersion {
   readonly component: string
   readonly version: string
   /** Where the daemons of this version run: node names for speakers, and Pod names for controllers. */
@@ -25,7 +25,8 @@ interface Running {
 /** Runs `troupe version` and returns the exit code. */
 export async function runVersionCommand(options: VersionOptions): Promise<number> {
   const errors: string[] = []
-  const daemons = options.client !== true && (await hasTarget(options)) ? await running(options, errors) : []
+  const daemons =
+    options.client !== true && (await hasTarget(options)) ? await listRunningVersions(options, errors) : []
   if (isStructuredOutput(options.output))
     printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
@@ -35,7 +36,7 @@ export async function runVersionCommand(options: VersionOptions): Promise<number
         ...daemons.map(({ component, version, locations }) => [component, version, locations.join(", ")]),
       ]),
     )
-  for (const one of errors) printError(`troupe: ${one}`)
+  for (const error of errors) printError(`troupe: ${error}`)
   if (errors.length > 0) return exitCode.unknown
   return daemons.every(({ version }) => version === pkg.version) ? exitCode.ok : exitCode.failed
 }
@@ -49,11 +50,11 @@ async function hasTarget(options: VersionOptions): Promise<boolean> {
 }
 
 /** Reads the daemons' versions. Errors are collected, so that the client's version is still printed. */
-async function running(options: VersionOptions, errors: string[]): Promise<readonly Running[]> {
+async function listRunningVersions(options: VersionOptions, errors: string[]): Promise<readonly RunningVersion[]> {
   try {
     return await withDaemons(options, async ({ daemons, missing }) => {
       errors.push(...missing)
-      const all = await Promise.all(daemons.map((daemon) => versionOf(daemon, errors)))
+      const all = await Promise.all(daemons.map((daemon) => fetchVersion(daemon, errors)))
       const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)
       return [...groups.values()].flatMap((group) => {
         const [first] = group
@@ -67,7 +68,7 @@ async function running(options: VersionOptions, errors: string[]): Promise<reado
   }
 }
 
-async function versionOf({ name, component, at }: Daemon, errors: string[]): Promise<readonly Running[]> {
+async function fetchVersion({ name, component, at }: Daemon, errors: string[]): Promise<readonly RunningVersion[]> {
   try {
     const { version = "unknown", tree } = await fetchActorTree(at)
     const own = tree.children.find(({ kind }) => kind === "controller" || kind === "speaker")

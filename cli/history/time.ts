@@ -23,8 +23,8 @@ export function parseTimeMs(option: string, text: string): number {
 /** Formats Unix milliseconds as local time: `2026-12-17 03:12:07.042`. */
 export function formatLocalTime(ms: number): string {
   const at = new Date(ms)
-  const two = (value: number) => String(value).padStart(2, "0")
-  const date = [at.getFullYear(), two(at.getMonth() + 1), two(at.getDate())].join("-")
-  const time = [at.getHours(), at.getMinutes(), at.getSeconds()].map(two).join(":")
+  const pad = (value: number) => String(value).padStart(2, "0")
+  const date = [at.getFullYear(), pad(at.getMonth() + 1), pad(at.getDate())].join("-")
+  const time = [at.getHours(), at.getMinutes(), at.getSeconds()].map(pad).join(":")
   return `${date} ${time}.${String(at.getMilliseconds()).padStart(3, "0")}`
 }

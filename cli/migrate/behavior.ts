@@ -38,12 +38,12 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
       `MetalLB ${installed.version}`,
       "Changes of behavior are known only for 0.13 to 0.16.",
     )
-  const ignoredLabel = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
+  const wasLabelIgnored = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
-  const before = announcements(input, speaker.before, ignoredLabel)
-  const after = announcements(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
-  const startsExcluding = ignoredLabel && !ignoresExcludeLabel(settingsAfter)
-  for (const { isApplicable, impact, kind, names, text } of behaviorChanges(input, before, startsExcluding))
+  const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored)
+  const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
+  const startsExcluding = wasLabelIgnored && !ignoresExcludeLabel(settingsAfter)
+  for (const { isApplicable, impact, kind, names, text } of listBehaviorChanges(input, before, startsExcluding))
     if (isApplicable && names.length > 0) yield createMigrationFinding(impact, `${kind} ${names.join(", ")}`, text)
   for (const service of before.keys())
     if (!after.has(service)) yield createMigrationFinding("lost", `Service ${service}`, "No node would announce it.")
@@ -53,81 +53,85 @@ const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
   /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
 /** Returns the Services that at least one node announces with these settings. */
-function announcements(
+function predictAnnouncedServices(
   { facts, installed }: BehaviorCheckInput,
   settings: WorkloadSettings,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
   const configuration = compileActiveConfiguration({ ...facts, ignoresExcludeLabel: ignoresLabel }, installed.namespace)
-  const watching = { nodes: facts.nodes, speakers: facts.speakers, loadBalancerClass: settings.get("--lb-class") ?? "" }
+  const speakerContext = {
+    nodes: facts.nodes,
+    speakers: facts.speakers,
+    loadBalancerClass: settings.get("--lb-class") ?? "",
+  }
   return new Map(
     [...facts.services]
       .map(
         ([key, service]) =>
-          [key, predictAnnouncements(service, facts.endpoints.get(key), configuration, watching)] as const,
+          [key, predictAnnouncements(service, facts.endpoints.get(key), configuration, speakerContext)] as const,
       )
       .filter(([, { layer2, bgp }]) => layer2 !== undefined || bgp.length > 0),
   )
 }
 
-function behaviorChanges(
+function listBehaviorChanges(
   input: BehaviorCheckInput,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
   const { installed, objects, facts, usesBuiltInBgp } = input
   const { nodes, peers, pools, bgpAdvertisements } = facts.configuration
-  const namesOf = <T extends { readonly name: string }>(all: readonly T[], matches: (one: T) => boolean) =>
+  const selectNames = <T extends { readonly name: string }>(all: readonly T[], matches: (item: T) => boolean) =>
     all.filter(matches).map(({ name }) => name)
-  const objectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
+  const selectObjectNames = (kind: string, matches: (spec: JsonObject) => boolean) =>
     objects
       .filter((object) => object["kind"] === kind && matches(getObjectAt(object, "spec")))
       .map((object) => asString(getObjectAt(object, "metadata")["name"]))
   const routes = [...announcedBefore.values()].flatMap(({ bgp }) => bgp)
   const getsOtherFamily = (name: string, { peerAddress = "" }: BGPPeerSpec) =>
     routes.some((route) => route.peers.includes(name) && route.prefix.includes(":") !== peerAddress.includes(":"))
-  const usedFrr = installed.bgp !== "native"
+  const wasFrr = installed.bgp !== "native"
   return [
     {
       isApplicable: startsExcluding,
       impact: "first",
       kind: "Node",
-      names: namesOf(nodes, ({ labels }) => excludeLabel in labels),
+      names: selectNames(nodes, ({ labels }) => excludeLabel in labels),
       text: `Your MetalLB ignores the label ${excludeLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
       isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "first",
       kind: "Node",
-      names: namesOf(nodes, ({ networkUnavailable }) => networkUnavailable),
+      names: selectNames(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing. MetalLB changed this in 0.13.10.",
     },
     {
       isApplicable: isOlderThan(installed, "0.13.10"),
       impact: "different",
       kind: "L2Advertisement",
-      names: objectNames("L2Advertisement", () => true),
+      names: selectObjectNames("L2Advertisement", () => true),
       text: "Addresses are no longer announced on the virtual interfaces that the ConfigMap metallb-excludel2 lists. MetalLB changed this in 0.13.10.",
     },
     {
       isApplicable: isOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
-      names: objectNames("AddressPool", () => true),
+      names: selectObjectNames("AddressPool", () => true),
       text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
       isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
-      names: objectNames("Node", ({ unschedulable }) => unschedulable === true),
+      names: selectObjectNames("Node", ({ unschedulable }) => unschedulable === true),
       text: "Cordoning a node no longer stops its announcements. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
     },
     {
-      isApplicable: usedFrr && isOlderThan(installed, "0.15.0"),
+      isApplicable: wasFrr && isOlderThan(installed, "0.15.0"),
       impact: "lost",
       kind: "BGPPeer",
-      names: namesOf(
+      names: selectNames(
         peers,
         ({ name, spec }) => !spec.disableMP && !spec.dualStackAddressFamily && getsOtherFamily(name, spec),
       ),
@@ -137,28 +141,28 @@ function behaviorChanges(
       isApplicable: isOlderThan(installed, "0.15.0"),
       impact: "different",
       kind: "IPAddressPool",
-      names: namesOf(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
+      names: selectNames(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
       text: "A serviceAllocation without selectors matches every Service. MetalLB changed this in 0.15.",
     },
     {
       isApplicable: pools.length > 1,
       impact: "different",
       kind: "IPAddressPool",
-      names: namesOf(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
+      names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
       text: "A released address is retained for its last Service. If this pool has only retained addresses left, a new Service gets an address of the next pool (docs/backup.md).",
     },
     {
-      isApplicable: !usedFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
+      isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),
       impact: "different",
       kind: "BGPPeer",
-      names: namesOf(peers, ({ spec }) => spec.myASN === spec.peerASN),
+      names: selectNames(peers, ({ spec }) => spec.myASN === spec.peerASN),
       text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
     },
     {
-      isApplicable: usedFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
+      isApplicable: wasFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "BGPPeer",
-      names: namesOf(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
+      names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),
       text: "The default hold time is 90 s instead of 180 s.",
     },
   ]

@@ -40,29 +40,34 @@ export function checkMigration(
   const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
-  const kept = keptFrr(release)
+  const kept = findKeptFrr(release)
   // `checkBehaviorChanges` reports AddressPools, which Troupe does not read.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
     ...checkEnvironment(objects),
-    ...(installed === undefined ? [] : ofInstallation(installed, release, objects)),
-    ...(kept === undefined ? ofFrr(objects, installed) : []),
-    ...ofConfiguration(current, installNamespace, kept ?? "native"),
-    ...ofServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
+    ...(installed === undefined ? [] : checkInstallation(installed, release, objects)),
+    ...(kept === undefined ? checkCustomFrr(objects, installed) : []),
+    ...checkConfiguration(current, installNamespace, kept ?? "native"),
+    ...checkServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
   const findings = found.toSorted((a, b) => migrationImpacts.indexOf(a.impact) - migrationImpacts.indexOf(b.impact))
-  const ready = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
-  return omitUndefined({ installed, findings, ready, next: nextStep(installed, release, installNamespace, version) })
+  const isReady = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
+  return omitUndefined({
+    installed,
+    findings,
+    ready: isReady,
+    next: describeNextStep(installed, release, installNamespace, version),
+  })
 }
 
-function* ofInstallation(
+function* checkInstallation(
   installed: DetectedInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
   const { by, namespace } = installed
-  const kept = keptFrr(release)
+  const kept = findKeptFrr(release)
   if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
     yield createMigrationFinding(
@@ -93,10 +98,10 @@ function* ofInstallation(
       "value speaker.frr.enabled",
       "Helm does not record whether the parent chart sets this value. If it does, the FRR sidecar stays.",
     )
-  yield* ofBgpBackend(installed, kept)
+  yield* checkBgpBackend(installed, kept)
 }
 
-function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield createMigrationFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
@@ -113,7 +118,7 @@ function* ofBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined)
 type KeptFrr = "frr" | "frr-k8s"
 
 /** Returns the FRR backend that the release's values keep. Defaults of MetalLB's chart do not carry over. */
-function keptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
+function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
   return getObjectAt(values, "speaker", "frr")["enabled"] === true ? "frr" : undefined
@@ -122,7 +127,7 @@ function keptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
 const frrGroup = "frrk8s.metallb.io"
 
 /** Reports custom FRR configuration that would lose its effect. */
-function* ofFrr(
+function* checkCustomFrr(
   objects: readonly JsonObject[],
   installed: DetectedInstallation | undefined,
 ): Iterable<MigrationFinding> {
@@ -151,8 +156,8 @@ function* ofFrr(
   if (!isOfChart || own.length === 0) return
   const dropped = objects.flatMap((object) => {
     const { name, annotations } = getObjectAt(object, "metadata")
-    const ofFrr = object["kind"] === "CustomResourceDefinition" && asString(name).endsWith(`.${frrGroup}`)
-    return ofFrr && asStringMap(annotations)["helm.sh/resource-policy"] !== "keep" ? asString(name) : []
+    const isFrrCrd = object["kind"] === "CustomResourceDefinition" && asString(name).endsWith(`.${frrGroup}`)
+    return isFrrCrd && asStringMap(annotations)["helm.sh/resource-policy"] !== "keep" ? asString(name) : []
   })
   if (dropped.length > 0)
     yield createMigrationFinding(
@@ -164,13 +169,13 @@ function* ofFrr(
 }
 
 /** Validates the existing configuration with Troupe's rules. */
-function* ofConfiguration(
+function* checkConfiguration(
   objects: readonly JsonObject[],
   installNamespace: string,
   mode: BgpMode,
 ): Iterable<MigrationFinding> {
-  const manifests = objects.map((object): ObjectWithSource => ({ object, lineOf: () => 1 }))
-  const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, complete: true })
+  const manifests = objects.map((object): ObjectWithSource => ({ object, findLine: () => 1 }))
+  const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, isComplete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
       yield createMigrationFinding("first", object, `Invalid. ${field === undefined ? "" : `${field}: `}${text}`)
@@ -187,7 +192,7 @@ function* ofConfiguration(
 /** Returns true for an object that the daemons write, such as a ServiceL2Status or a ConfigurationState. */
 const isReport = ({ kind }: JsonObject): boolean => /Stat(us|e)$/.test(asString(kind))
 
-function* ofServices(
+function* checkServices(
   objects: readonly JsonObject[],
   installNamespace: string,
   loadBalancerClass: string,
@@ -212,7 +217,7 @@ function* ofServices(
     )
 }
 
-function nextStep(
+function describeNextStep(
   installed: DetectedInstallation | undefined,
   release: HelmRelease | undefined,
   installNamespace: string,

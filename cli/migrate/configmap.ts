@@ -20,28 +20,30 @@ export interface ConfigMapConversion {
 
 /**
  * Converts the ConfigMap of MetalLB before 0.13 to custom resources, with the error texts of MetalLB's converter. With
- * `onlyData`, `text` is the value of its key `config`.
+ * `isDataOnly`, `text` is the value of its key `config`.
  */
-export function migrateConfigMap(text: string, onlyData: boolean): Result<ConfigMapConversion, string> {
+export function migrateConfigMap(text: string, isDataOnly: boolean): Result<ConfigMapConversion, string> {
   try {
-    const { config, namespace } = onlyData ? { config: text, namespace: "" } : configOf(text)
+    const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
     const names = new NameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
-    const section = new LegacyConfigSection(valueIn(document, "the configuration"), "")
+    const section = new LegacyConfigSection(readDocument(document, "the configuration"), "")
     const resources = convertToResources(section, installNamespace, names)
-    const unknown = section.unread()
+    const unknown = section.listUnreadKeys()
     if (resources.length === 0) {
       const instead = unknown.length === 0 ? "" : `, only the unknown keys ${unknown.join(", ")}`
       return err(`the configuration has no peers and no address-pools${instead}`)
     }
     const objects = createObjectSet(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
-    const twice = resources.find((one) => objects.get(toObjectKey(getObjectId(one, installNamespace))) !== one)
-    if (twice)
+    const duplicate = resources.find(
+      (resource) => objects.get(toObjectKey(getObjectId(resource, installNamespace))) !== resource,
+    )
+    if (duplicate)
       return err(
-        `two entries would become ${formatObjectId(getObjectId(twice, installNamespace))}. Rename one of them.`,
+        `two entries would become ${formatObjectId(getObjectId(duplicate, installNamespace))}. Rename one of them.`,
       )
     const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
     const [refused] = unreadable
@@ -49,9 +51,9 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
     const compiled = compileConfiguration(configuration, { mode: "any", namespace: installNamespace })
     if (!compiled.ok) return err(compiled.error[0]?.text ?? "")
     // The old format allowed names that Kubernetes rejects.
-    for (const one of resources)
-      for (const { text } of checkObject(one).errors)
-        return err(`${formatObjectId(getObjectId(one, installNamespace))}: ${text}`)
+    for (const resource of resources)
+      for (const { text } of checkObject(resource).errors)
+        return err(`${formatObjectId(getObjectId(resource, installNamespace))}: ${text}`)
     return ok({ resources, changes: names.changes, unknown })
   } catch (thrown) {
     if (thrown instanceof ConversionError) return err(thrown.message)
@@ -60,8 +62,8 @@ export function migrateConfigMap(text: string, onlyData: boolean): Result<Config
 }
 
 /** Finds the one ConfigMap in the file that has the key `config`. */
-function configOf(text: string): { readonly config: string; readonly namespace: string } {
-  const maps = valuesOf(text).filter((value) => isObject(value) && value["kind"] === "ConfigMap")
+function findConfig(text: string): { readonly config: string; readonly namespace: string } {
+  const maps = parseDocuments(text).filter((value) => isObject(value) && value["kind"] === "ConfigMap")
   if (maps.length === 0) throw new ConversionError("not a configmap")
   const found = maps.flatMap((value) => {
     const config = asString(getObjectAt(value, "data")["config"])
@@ -75,15 +77,15 @@ function configOf(text: string): { readonly config: string; readonly namespace: 
 }
 
 /** Parses the documents of a file, and flattens Lists. */
-function valuesOf(text: string): readonly unknown[] {
+function parseDocuments(text: string): readonly unknown[] {
   const documents = parseAllDocuments(text, { prettyErrors: false, merge: true })
   return (Array.isArray(documents) ? documents : []).flatMap((document) => {
-    const value = valueIn(document, "the file")
+    const value = readDocument(document, "the file")
     return isObject(value) && value["kind"] === "List" ? asArray(value["items"]) : [value]
   })
 }
 
-function valueIn(document: Document, subject: string): unknown {
+function readDocument(document: Document, subject: string): unknown {
   const [syntaxError] = document.errors
   if (syntaxError) throw new ConversionError(`${subject} is not YAML: ${syntaxError.message.split("\n")[0] ?? ""}`)
   try {

@@ -35,14 +35,14 @@ export function* checkDeletions(release: HelmRelease, liveObjects: readonly Json
   const kept = new Set(
     [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),
   )
-  const deletable = (all: readonly JsonObject[]) =>
+  const formatDeletable = (all: readonly JsonObject[]) =>
     all
       .map(describe)
       .filter((id) => !kept.has(id))
       .join(", ")
 
   if (subchartPath.length > 0) {
-    const atRisk = deletable(parentObjects)
+    const atRisk = formatDeletable(parentObjects)
     yield createMigrationFinding(
       "first",
       `Helm release ${name}`,
@@ -54,7 +54,7 @@ export function* checkDeletions(release: HelmRelease, liveObjects: readonly Json
     objects.filter((rendered) => !isReplaced(rendered, release)),
     ({ template, object }) => (upstreamTemplates.test(template) && !isMetalLBResource(object) ? "upstream" : "added"),
   )
-  const [lost, obsolete] = [added, upstream].map((group) => deletable(group.map(({ object }) => object)))
+  const [lost, obsolete] = [added, upstream].map((group) => formatDeletable(group.map(({ object }) => object)))
   if (lost)
     yield createMigrationFinding(
       "first",

@@ -5,11 +5,12 @@ import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
-  const of = (kind: string) => objects.filter((object) => object["kind"] === kind)
-  const name = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
+  const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
+  const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 
-  const klipper = of("DaemonSet").find(
-    (one) => asStringMap(getObjectAt(one, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
+  const klipper = listKind("DaemonSet").find(
+    (daemonSet) =>
+      asStringMap(getObjectAt(daemonSet, "metadata")["labels"])["svccontroller.k3s.cattle.io/svcname"] !== undefined,
   )
   if (klipper !== undefined)
     yield createMigrationFinding(
@@ -18,16 +19,18 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       "It manages the same Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
     )
 
-  const vip = [...of("DaemonSet"), ...of("Pod")].find((one) => containersOf(one).some(servesByKubeVip))
+  const vip = [...listKind("DaemonSet"), ...listKind("Pod")].find((workload) =>
+    listPodContainers(workload).some(isKubeVipForServices),
+  )
   if (vip !== undefined)
     yield createMigrationFinding(
       "first",
-      `kube-vip, ${name(vip)}`,
+      `kube-vip, ${formatName(vip)}`,
       "It manages the same Services, and would overwrite their addresses. Set its variable svc_enable to false",
     )
 
-  const proxy = of("ConfigMap").find((one) => getObjectAt(one, "metadata")["name"] === "kube-proxy")
-  const configuration = yamlOf(asString(getObjectAt(proxy, "data")["config.conf"]))
+  const proxy = listKind("ConfigMap").find((configMap) => getObjectAt(configMap, "metadata")["name"] === "kube-proxy")
+  const configuration = parseYamlObject(asString(getObjectAt(proxy, "data")["config.conf"]))
   if (configuration["mode"] === "ipvs" && getObjectAt(configuration, "ipvs")["strictARP"] !== true)
     yield createMigrationFinding(
       "first",
@@ -36,9 +39,9 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       "kubectl -n kube-system edit configmap kube-proxy",
     )
 
-  const layer2 = of("L2Advertisement")
+  const layer2 = listKind("L2Advertisement")
   const clouds = new Set(
-    of("Node").flatMap(
+    listKind("Node").flatMap(
       (node) => /^(aws|gce|azure|digitalocean|oci):/.exec(asString(getObjectAt(node, "spec")["providerID"]))?.[1] ?? [],
     ),
   )
@@ -48,8 +51,8 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
       `nodes at ${[...clouds].join(", ")}`,
       "Cloud networks drop ARP for addresses that they did not assign. Layer 2 mode works with neither MetalLB nor Troupe.",
     )
-  const wireless = layer2.flatMap((one) =>
-    asArray(getObjectAt(one, "spec")["interfaces"]).filter((each) => asString(each).startsWith("wl")),
+  const wireless = layer2.flatMap((advertisement) =>
+    asArray(getObjectAt(advertisement, "spec")["interfaces"]).filter((device) => asString(device).startsWith("wl")),
   )
   if (wireless.length > 0)
     yield createMigrationFinding(
@@ -60,16 +63,18 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
 }
 
 /** Returns the containers of a Pod or of a workload's Pod template. */
-const containersOf = (object: JsonObject): readonly JsonObject[] =>
+const listPodContainers = (object: JsonObject): readonly JsonObject[] =>
   [getObjectAt(object, "spec"), getObjectAt(object, "spec", "template", "spec")].flatMap(({ containers }) =>
     asArray(containers).filter(isObject),
   )
 
-const servesByKubeVip = ({ image, env }: JsonObject): boolean =>
+const isKubeVipForServices = ({ image, env }: JsonObject): boolean =>
   asString(image).includes("kube-vip/kube-vip") &&
-  asArray(env).some((one) => getObjectAt(one)["name"] === "svc_enable" && getObjectAt(one)["value"] === "true")
+  asArray(env).some(
+    (variable) => getObjectAt(variable)["name"] === "svc_enable" && getObjectAt(variable)["value"] === "true",
+  )
 
-function yamlOf(text: string): JsonObject {
+function parseYamlObject(text: string): JsonObject {
   try {
     return getObjectAt(parse(text, { prettyErrors: false }))
   } catch {

@@ -36,7 +36,7 @@ export function detectInstallation(objects: readonly JsonObject[]): DetectedInst
     version: /:([^:@/]+)(?:@|$)/.exec(image)?.[1] ?? "of unknown version",
     isTroupe: image.includes("troupe"),
     by: release === undefined ? byOthers : { release },
-    bgp: bgpOf(speaker, container),
+    bgp: detectBgpBackend(speaker, container),
     loadBalancerClass: findLoadBalancerClass(objects, namespace),
   }
 }
@@ -57,8 +57,8 @@ export function isOlderThan({ version }: DetectedInstallation, other: string): b
   return number !== undefined && number.localeCompare(other, "en", { numeric: true }) < 0
 }
 
-function bgpOf(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
-  const type = asArray(container["env"]).find((one) => getObjectAt(one)["name"] === "METALLB_BGP_TYPE")
+function detectBgpBackend(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {
+  const type = asArray(container["env"]).find((variable) => getObjectAt(variable)["name"] === "METALLB_BGP_TYPE")
   const value = asString(getObjectAt(type)["value"])
   if (value.startsWith("frr-k8s")) return "frr-k8s"
   return value === "frr" || listContainers(speaker).some(({ name }) => name === "frr") ? "frr" : "native"

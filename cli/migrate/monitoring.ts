@@ -31,9 +31,9 @@ export function* checkScrapeConfiguration(
     ...(isGenerated && { "prometheus.io/port": port, "prometheus.io/scheme": "https" }),
     ...getObjectAt(release?.values, component, "podAnnotations"),
   }
-  const endpointOf = (all: JsonObject, defaultPort: string) =>
+  const formatEndpoint = (all: JsonObject, defaultPort: string) =>
     `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
-  const [from, to, served] = [endpointOf(annotations, oldPort), endpointOf(next, port), `https port ${port}`]
+  const [from, to, served] = [formatEndpoint(annotations, oldPort), formatEndpoint(next, port), `https port ${port}`]
   const subject = `${component} scrape annotations`
   if (to !== served) yield createMigrationFinding("first", subject, `They point to ${to}. Change them to ${served}.`)
   else if (from === to) yield createMigrationFinding("same", subject, `They point to ${to}.`)
@@ -78,7 +78,7 @@ export function* checkPrometheusRules(
     (keepsFrrK8s && name.startsWith("frrk8s_")) ||
     exportedMetrics.some((pattern) => pattern.test(name))
   for (const [source, rules] of rulesBySource) {
-    const names = [...new Set(rules.flatMap((rule) => metricNames(asString(getObjectAt(rule)["expr"]))))]
+    const names = [...new Set(rules.flatMap((rule) => findMetricNames(asString(getObjectAt(rule)["expr"]))))]
     const missing = names.filter((name) => !isAvailable(name))
     const hint = missing.some((name) => name.startsWith("frrk8s_")) ? " Replace the prefix frrk8s_ with metallb_." : ""
     if (missing.length > 0)
@@ -89,5 +89,5 @@ export function* checkPrometheusRules(
 }
 
 /** Returns MetalLB's metrics in a PromQL expression. A metric of the Go runtime counts if its selector mentions MetalLB. */
-const metricNames = (expression: string): readonly string[] =>
+const findMetricNames = (expression: string): readonly string[] =>
   expression.match(/(?<![\w:"])((metallb|frrk8s)_[\w:]+|(go|certwatcher)_\w+(?=\s*\{[^}]*metallb))/g) ?? []

@@ -17,61 +17,63 @@ export class LegacyConfigSection {
     if (!isAbsent(value) && !isObject(value))
       throw new ConversionError(`${path || "the configuration"} must be a mapping`)
     const entries = isObject(value) ? Object.entries(value) : []
-    this.#values = new Map(entries.map(([key, one]) => [key.toLowerCase(), one]))
+    this.#values = new Map(entries.map(([key, entry]) => [key.toLowerCase(), entry]))
     this.path = path
   }
 
   /** Returns the paths of all keys that were never read, recursively. */
-  unread(): readonly string[] {
-    const own = [...this.#values.keys()].filter((key) => !this.#readKeys.has(key)).map((key) => this.#at(key))
-    return [...own, ...this.#inside.flatMap((section) => section.unread())]
+  listUnreadKeys(): readonly string[] {
+    const own = [...this.#values.keys()].filter((key) => !this.#readKeys.has(key)).map((key) => this.#getPath(key))
+    return [...own, ...this.#inside.flatMap((section) => section.listUnreadKeys())]
   }
 
-  text(key: string): string {
+  readText(key: string): string {
     const value = this.#get(key)
     if (isAbsent(value)) return ""
-    if (typeof value !== "string") throw this.#must(key, "a string")
+    if (typeof value !== "string") throw this.#createTypeError(key, "a string")
     return value
   }
 
   /** Returns a non-negative integer, or undefined if the key is absent. */
-  number(key: string): number | undefined {
-    const text = this.text(key)
+  readNumber(key: string): number | undefined {
+    const text = this.readText(key)
     if (text === "") return undefined
-    if (!/^\d{1,15}$/.test(text)) throw this.#must(key, "a whole number")
+    if (!/^\d{1,15}$/.test(text)) throw this.#createTypeError(key, "a whole number")
     return Number(text)
   }
 
-  flag(key: string): boolean | undefined {
-    const text = this.text(key)
+  readBoolean(key: string): boolean | undefined {
+    const text = this.readText(key)
     if (text === "") return undefined
     if (/^(?:true|yes|on)$/i.test(text)) return true
     if (/^(?:false|no|off)$/i.test(text)) return false
-    throw this.#must(key, "true or false")
+    throw this.#createTypeError(key, "true or false")
   }
 
-  texts(key: string): readonly string[] {
+  readTexts(key: string): readonly string[] {
     return this.#list(key).map((item) => {
-      if (typeof item !== "string") throw this.#must(key, "a list of strings")
+      if (typeof item !== "string") throw this.#createTypeError(key, "a list of strings")
       return item
     })
   }
 
-  sections(key: string): readonly LegacyConfigSection[] {
-    const sections = this.#list(key).map((item, index) => new LegacyConfigSection(item, `${this.#at(key)}[${index}]`))
+  readSections(key: string): readonly LegacyConfigSection[] {
+    const sections = this.#list(key).map(
+      (item, index) => new LegacyConfigSection(item, `${this.#getPath(key)}[${index}]`),
+    )
     this.#inside.push(...sections)
     return sections
   }
 
   /** Returns a map of strings. */
-  labels(key: string): Readonly<Record<string, string>> {
+  readStringMap(key: string): Readonly<Record<string, string>> {
     const value = this.#get(key)
     if (isAbsent(value)) return {}
-    if (!isObject(value)) throw this.#must(key, "a mapping")
+    if (!isObject(value)) throw this.#createTypeError(key, "a mapping")
     return Object.fromEntries(
-      Object.entries(value).map(([name, one]) => {
-        if (typeof one !== "string") throw this.#must(`${key}.${name}`, "a string")
-        return [name, one]
+      Object.entries(value).map(([name, entry]) => {
+        if (typeof entry !== "string") throw this.#createTypeError(`${key}.${name}`, "a string")
+        return [name, entry]
       }),
     )
   }
@@ -84,16 +86,16 @@ export class LegacyConfigSection {
   #list(key: string): readonly unknown[] {
     const value = this.#get(key)
     if (isAbsent(value)) return []
-    if (!Array.isArray(value)) throw this.#must(key, "a list")
+    if (!Array.isArray(value)) throw this.#createTypeError(key, "a list")
     return value
   }
 
-  #at(key: string): string {
+  #getPath(key: string): string {
     return this.path === "" ? key : `${this.path}.${key}`
   }
 
-  #must(key: string, expectation: string): ConversionError {
-    return new ConversionError(`${this.#at(key)} must be ${expectation}`)
+  #createTypeError(key: string, expectation: string): ConversionError {
+    return new ConversionError(`${this.#getPath(key)} must be ${expectation}`)
   }
 }
 

@@ -80,20 +80,20 @@ export interface HelmChartInput {
  * manifests. A test compares the result with Helm's output.
  */
 export function predictSettings(component: MetallbComponent, chart?: HelmChartInput): WorkloadSettings {
-  const value = (key: string): string => {
+  const readValue = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)
   }
-  const { prefix, labels } = namesOf(chart)
+  const { prefix, labels } = computeChartNames(chart)
   const own = getObjectAt(chart?.values, component)
   const hasGossip = getObjectAt(chart?.values, "speaker", "memberlist")["enabled"] !== false
   const secretKey = `${component}MetricsTLSSecret`
   const defaults = {
     "--pod-name": "metadata.name",
     "--history-dir": "/var/lib/troupe",
-    "--ml-secret-name": value("speaker.secretName") || `${prefix}memberlist`,
-    "--metrics-cert-dir": (value(`tls.${secretKey}`) || value(`prometheus.${secretKey}`)) && "/etc/metrics",
-    METALLB_BGP_TYPE: value("speaker.frr.enabled") ? "frr" : value("frrk8s.external") && "frr-k8s",
+    "--ml-secret-name": readValue("speaker.secretName") || `${prefix}memberlist`,
+    "--metrics-cert-dir": (readValue(`tls.${secretKey}`) || readValue(`prometheus.${secretKey}`)) && "/etc/metrics",
+    METALLB_BGP_TYPE: readValue("speaker.frr.enabled") ? "frr" : readValue("frrk8s.external") && "frr-k8s",
     ...(component === "controller"
       ? { "--deployment": `${prefix}controller` }
       : {
@@ -105,7 +105,7 @@ export function predictSettings(component: MetallbComponent, chart?: HelmChartIn
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }
-  const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, value(key)] as const)
+  const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, readValue(key)] as const)
   const isRendered = (setting: string) =>
     setting === "--bgp-debounce-timeout"
       ? defaults.METALLB_BGP_TYPE === "frr"
@@ -117,7 +117,7 @@ export function predictSettings(component: MetallbComponent, chart?: HelmChartIn
 }
 
 /** Computes the chart's name prefix and speaker labels, as `templates/_names.tpl` does. */
-function namesOf(chart: HelmChartInput | undefined): { readonly prefix: string; readonly labels: string } {
+function computeChartNames(chart: HelmChartInput | undefined): { readonly prefix: string; readonly labels: string } {
   if (chart === undefined) return { prefix: "", labels: "app=metallb,component=speaker" }
   const { releaseName, chartName, values } = chart
   const name = asString(values["nameOverride"]) || chartName

@@ -14,36 +14,37 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
 /** Lists the values that Troupe's chart rejects or ignores, by the rules of its `refusals/values.yaml` and `NOTES.txt`. */
 export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
-  const rejected = (key: string, text: string, replacement: string) =>
+  const reportRejected = (key: string, text: string, replacement: string) =>
     createMigrationFinding(
       "first",
       `value ${key}`,
       `${text} Then add this option to the upgrade:`,
       formatHelmSetOption(release, key, replacement),
     )
-  const ignored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
+  const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
   if (values["configInline"] && isValueSet(values["configInline"]))
-    yield rejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
+    yield reportRejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
   const { enabled, external } = getObjectAt(values, "frrk8s")
-  if (enabled === true && external !== true) yield ignored("frrk8s.enabled", "The speakers have BGP built in.")
+  if (enabled === true && external !== true) yield reportIgnored("frrk8s.enabled", "The speakers have BGP built in.")
   if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
-    yield ignored("speaker.bgpDebounceTimeout", "There is no FRR to reload.")
+    yield reportIgnored("speaker.bgpDebounceTimeout", "There is no FRR to reload.")
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
     const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
     const isUpstream = repository === `quay.io/metallb/${component}`
-    if (isUpstream) yield ignored(`${component}.image`, "Troupe's image is used instead.")
-    else if (/^v0\.1\d\./.test(tag)) yield ignored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
+    if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead.")
+    else if (/^v0\.1\d\./.test(tag))
+      yield reportIgnored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
     if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))
-      yield rejected(
+      yield reportRejected(
         `${component}.image.repository`,
         `${repository} is a mirror of MetalLB's image. Copy Troupe's image to your registry.`,
         "REGISTRY/troupe",
       )
   }
-  for (const key of unknownKeys(values, schema)) yield ignored(key, "Troupe's chart has no such value.")
+  for (const key of findUnknownKeys(values, schema)) yield reportIgnored(key, "Troupe's chart has no such value.")
   const [, errors] = Compile(schema as object).Errors(values)
   for (const { instancePath, message } of errors)
     yield createMigrationFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
@@ -53,11 +54,11 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
 export const isValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 
-function unknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
+function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
   if (!isObject(values) || !isObject(properties)) return []
   return Object.entries(values).flatMap(([key, value]) => {
     if (Object.hasOwn(properties, key))
-      return unknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
+      return findUnknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
     return isValueSet(value) && !key.startsWith("x-") ? [key] : []
   })
 }

@@ -55,9 +55,9 @@ export function readWorkloads(
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // A three-way merge replaces the arguments as a whole, but keeps variables that were added by hand.
-    const variablesOf = (object: JsonObject) =>
+    const readVariables = (object: JsonObject) =>
       readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
-    const addedManually = [...variablesOf(live)].filter(([name]) => !variablesOf(applied).has(name))
+    const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
     const chart = release && {
       releaseName: release.name,
       chartName: release.subchartPath.at(-1) ?? "metallb",
@@ -130,8 +130,8 @@ export function* checkPodSpec(
   { component, live, applied }: MigratedWorkload,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
-  const podOf = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
-  const { affinity, nodeSelector, imagePullSecrets } = podOf(applied)
+  const getPodSpec = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
+  const { affinity, nodeSelector, imagePullSecrets } = getPodSpec(applied)
   const builtIn = /^((metallb-)?(controller|speaker)|frr|reloader|frr-metrics|kube-rbac-proxy.*)$/
   const isDefaultToleration = ({ key }: JsonObject) =>
     component === "speaker" && /^node-role\.kubernetes\.io\/(master|control-plane)$/.test(asString(key))
@@ -140,7 +140,7 @@ export function* checkPodSpec(
     imagePullSecrets,
     nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
     // This list is replaced as a whole, so entries that were added by hand are removed too.
-    tolerations: asArray(podOf(live)["tolerations"])
+    tolerations: asArray(getPodSpec(live)["tolerations"])
       .filter(isObject)
       .filter((toleration) => !isDefaultToleration(toleration)),
     resources: findDaemonContainer(applied, component)?.["resources"],

@@ -9,7 +9,7 @@ import { quoteText } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import { findStatusConflict } from "../flapping.ts"
 import { findMisplacedResource } from "../misplaced.ts"
-import { failedCheck, passedCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
 
@@ -17,31 +17,31 @@ import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural }
 export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation } = input
   const conflict = findStatusConflict(input)
-  if (conflict !== undefined) return [failedCheck({}, conflict)]
+  if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
-    return addresses.map((address) => checkOwner(input, address))
-  if (allocation.kind === "no-valid-pools") return [failedCheck({}, noValidPools(input, allocation.errors))]
+    return addresses.map((address) => checkNodeAddress(input, address))
+  if (allocation.kind === "no-valid-pools") return [buildFailedCheck({}, explainInvalidPools(input, allocation.errors))]
   const { decision, reasons } = allocation.verdict
-  if (decision.state === "assigned") return [failedCheck({}, notWritten(input, decision.ingress))]
-  return [failedCheck({}, explainUnassigned(input, reasons))]
+  if (decision.state === "assigned") return [buildFailedCheck({}, explainUnwrittenStatus(input, decision.ingress))]
+  return [buildFailedCheck({}, explainUnassigned(input, reasons))]
 }
 
 /** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
-function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput, address: string): ServiceCheck {
+function checkNodeAddress({ nodes, pool, announced, installNamespace }: DiagnosisInput, address: string): ServiceCheck {
   const owner = nodes
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
   const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
-  if (owner === undefined) return passedCheck({ address }, described)
+  if (owner === undefined) return buildPassedCheck({ address }, described)
   const measured = `${described} is the address of ${owner}`
-  if (owner === announced.layer2?.node || nodes.size === 1) return passedCheck({ address }, measured)
-  return failedCheck(
+  if (owner === announced.layer2?.node || nodes.size === 1) return buildPassedCheck({ address }, measured)
+  return buildFailedCheck(
     { address },
     {
       cause: "address-of-a-node",
       effect: `is unreliable at ${address}`,
-      reasons: `the address belongs to the node ${owner}`,
+      reason: `the address belongs to the node ${owner}`,
       measured,
       fix: [
         {
@@ -55,24 +55,27 @@ function checkOwner({ nodes, pool, announced, installNamespace }: DiagnosisInput
 
 const effect = "has no address"
 
-function noValidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): DiagnosisFinding {
+function explainInvalidPools({ installNamespace }: DiagnosisInput, errors: readonly string[]): DiagnosisFinding {
   return {
     cause: "pools-invalid",
     effect,
-    reasons: "the pool configuration is invalid",
+    reason: "the pool configuration is invalid",
     measured: "the controller has no valid pool configuration",
     evidence: errors.slice(0, 5),
     fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
   }
 }
 
-function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: readonly string[]): DiagnosisFinding {
+function explainUnwrittenStatus(
+  { installNamespace, controller }: DiagnosisInput,
+  wanted: readonly string[],
+): DiagnosisFinding {
   const measured = `${formatList(wanted)} is available but has not been assigned`
   if (controller === "does-not-run")
     return {
       cause: "controller-does-not-run",
       effect,
-      reasons: "no controller is running",
+      reason: "no controller is running",
       measured,
       fix: [{ text: "Check the controller Pod", run: `kubectl -n ${installNamespace} get pods` }],
     }
@@ -80,7 +83,7 @@ function notWritten({ installNamespace, controller }: DiagnosisInput, wanted: re
     cause: "controller-does-not-write",
     certainty: "probable",
     effect,
-    reasons: "the controller has not assigned an address yet",
+    reason: "the controller has not assigned an address yet",
     measured,
     evidence: [
       "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
@@ -98,17 +101,17 @@ function explainUnassigned(input: DiagnosisInput, reasons: readonly AllocationRe
   const last = reasons.findLast(({ kind }) => kind !== "pool-skipped")
   const explanation = last === undefined ? undefined : explainReason(input, last, reasons)
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
-  const named = getRequestedPool(input.service) !== ""
+  const hasRequestedPool = getRequestedPool(input.service) !== ""
   return {
     ...(explanation ?? {
       cause: "request-invalid",
       certainty: "probable",
-      reasons: "the controller cannot process the Service",
+      reason: "the controller cannot process the Service",
       fix: [],
     }),
     effect,
     measured: last === undefined ? "no address was assigned" : describeAllocationReason(last),
-    evidence: named ? [] : [...new Set(skipped.map(describeAllocationReason))].slice(0, 8),
+    evidence: hasRequestedPool ? [] : [...new Set(skipped.map(describeAllocationReason))].slice(0, 8),
   }
 }
 
@@ -123,7 +126,7 @@ function explainReason(
       return (
         findMisplacedResource(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
-          reasons: "there is no IPAddressPool",
+          reason: "there is no IPAddressPool",
           fix: [
             {
               text: `Create an IPAddressPool in namespace ${installNamespace}, and an L2Advertisement or BGPAdvertisement for it`,
@@ -134,13 +137,13 @@ function explainReason(
     case "no-cluster-ips":
       return {
         cause: "no-cluster-ip",
-        reasons: "it is a headless Service, without a cluster IP",
+        reason: "it is a headless Service, without a cluster IP",
         fix: [{ text: "Recreate the Service without clusterIP: None" }],
       }
     case "dual-stack-needs-two-cluster-ips":
       return {
         cause: "cluster-is-single-stack",
-        reasons: "the Service requires dual stack, but has only one cluster IP",
+        reason: "the Service requires dual stack, but has only one cluster IP",
         fix: [
           {
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"ipFamilyPolicy":"PreferDualStack"}}'`,
@@ -150,9 +153,11 @@ function explainReason(
     case "request-invalid":
     case "current-family-unknown":
     case "service-family-unknown":
-      return invalid(input)
+      return explainInvalidRequest(input)
     case "not-assigned":
-      return last.refusal.kind === "none-available" ? explainNoPool(input, reasons) : refused(input, last.refusal)
+      return last.refusal.kind === "none-available"
+        ? explainNoPool(input, reasons)
+        : explainRefusal(input, last.refusal)
     // These reasons are never the last one of a failed allocation.
     case "not-a-load-balancer":
     case "family-changed":
@@ -171,24 +176,24 @@ function explainReason(
   }
 }
 
-const invalid = ({ service }: DiagnosisInput): CauseExplanation => ({
+const explainInvalidRequest = ({ service }: DiagnosisInput): CauseExplanation => ({
   cause: "request-invalid",
-  reasons: "its address request is invalid",
+  reason: "its address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
+function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
     case "pool-exhausted":
-      return exhausted(input, [refusal])
+      return explainExhaustedPools(input, [refusal])
     case "pool-unknown":
       return (
         findMisplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          reasons: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
+          reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
               text: "Correct the annotation metallb.io/address-pool. To list the pools",
@@ -200,7 +205,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
     case "pool-incompatible":
       return {
         cause: "pool-for-others",
-        reasons: `pool ${refusal.pool} is reserved for other ${refusal.reasons === "namespace" ? "namespaces" : "Services"}`,
+        reason: `pool ${refusal.pool} is reserved for other ${refusal.reasons === "namespace" ? "namespaces" : "Services"}`,
         fix: [
           {
             text: "Request another pool, or extend serviceAllocation",
@@ -211,7 +216,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
     case "not-in-a-pool":
       return {
         cause: "address-in-no-pool",
-        reasons: `the requested address ${formatList(refusal.addresses)} is in no pool`,
+        reason: `the requested address ${formatList(refusal.addresses)} is in no pool`,
         fix: [
           {
             text: "Request another address, or add it to a pool",
@@ -223,7 +228,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
       if (refusal.reasons === "pods")
         return {
           cause: "shared-address-other-pods",
-          reasons: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
+          reason: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
             {
               text: "Set externalTrafficPolicy to Cluster on both Services, or to Local with the same selector",
@@ -233,7 +238,7 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
         }
       return {
         cause: "address-taken",
-        reasons: `the requested address is in use by ${formatList(refusal.others)}`,
+        reason: `the requested address is in use by ${formatList(refusal.others)}`,
         fix: [
           {
             text: "Request another address, or give both Services the same metallb.io/allow-shared-ip and different ports",
@@ -243,26 +248,26 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
     case "port-in-use":
       return {
         cause: "port-in-use",
-        reasons: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
+        reason: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
         fix: [{ text: "Use another port, or another address", run: edit }],
       }
     case "address-excluded":
     case "address-conflict":
       return {
         cause: refusal.kind === "address-conflict" ? "address-taken" : "address-in-no-pool",
-        reasons: describeAllocationReason({ kind: "not-assigned", refusal }),
+        reason: describeAllocationReason({ kind: "not-assigned", refusal }),
         fix: [{ text: "Request another address", run: edit }],
       }
     case "request-family":
       return {
         cause: "request-invalid",
-        reasons: "the requested addresses do not match its IP families",
+        reason: "the requested addresses do not match its IP families",
         fix: [{ text: "Request addresses of the families in spec.ipFamilies", run: edit }],
       }
     case "request-pool":
       return {
         cause: "request-invalid",
-        reasons: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
+        reason: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
         fix: [{ text: "Remove either the address request or the pool request", run: edit }],
       }
     case "none-available":
@@ -273,12 +278,12 @@ function refused(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplan
     case "addresses-unreadable":
     case "addresses-same-family":
     case "addresses-count":
-      return invalid(input)
+      return explainInvalidRequest(input)
   }
 }
 
 /** Explains exhausted pools. Distinguishes a full pool from one that has no range of a required IP family. */
-function exhausted(
+function explainExhaustedPools(
   { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
 ): CauseExplanation {
@@ -293,11 +298,11 @@ function exhausted(
   const subject = `${selectSingularOrPlural(names, "pool", "pools")} ${formatList(names)} ${selectSingularOrPlural(names, "has", "have")}`
   const run = `kubectl -n ${installNamespace} edit ipaddresspool ${names[0] ?? ""}`
   if (full.length > 0)
-    return { cause: "pool-full", reasons: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
-  const families = deduplicate(lacking.flatMap((one) => one.families.map((family) => ipFamilyNames[family])))
+    return { cause: "pool-full", reason: `${subject} no free address`, fix: [{ text: "Add addresses", run }] }
+  const families = deduplicate(lacking.flatMap((entry) => entry.families.map((family) => ipFamilyNames[family])))
   return {
     cause: "pool-lacks-family",
-    reasons:
+    reason:
       families.length > 1
         ? "it requires IPv4 and IPv6 from one pool, and no available pool has both"
         : `it requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
@@ -314,13 +319,13 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
   const full = skipped.flatMap(({ reasons }) =>
     reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],
   )
-  if (full.length > 0) return exhausted(input, full)
+  if (full.length > 0) return explainExhaustedPools(input, full)
   const { installNamespace, service } = input
   const manual = skipped.flatMap(({ pool, reasons }) => (reasons === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
       cause: "pool-not-automatic",
-      reasons: `pool ${formatList(manual)} must be requested by name (autoAssign: false)`,
+      reason: `pool ${formatList(manual)} must be requested by name (autoAssign: false)`,
       fix: [
         {
           run: `kubectl -n ${service.namespace} annotate service ${service.name} metallb.io/address-pool=${manual[0] ?? ""}`,
@@ -329,7 +334,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     }
   return {
     cause: "pool-for-others",
-    reasons: "all pools are reserved for other namespaces or Services",
+    reason: "all pools are reserved for other namespaces or Services",
     fix: [
       {
         text: "Add a pool for this Service, or extend serviceAllocation",

@@ -2,7 +2,7 @@ import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failedCheck, passedCheck } from "../checks.ts"
+import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
 import { explainUnannounced } from "./unannounced/explain.ts"
@@ -14,19 +14,22 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0) {
     const effect = describeUnreachableAddresses(listServiceAddresses(input))
-    return [failedCheck({}, { ...explainUnannounced(input), effect })]
+    return [buildFailedCheck({}, { ...explainUnannounced(input), effect })]
   }
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
     const missing = explainMissingInterface(input)
     return missing === undefined
       ? byBgp
-      : [failedCheck({}, { ...missing, effect: "is announced by BGP only" }), ...byBgp]
+      : [buildFailedCheck({}, { ...missing, effect: "is announced by BGP only" }), ...byBgp]
   }
   const { node } = layer2
   const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
   return [
-    passedCheck({ node }, `by ${node}${standby.length === 0 ? "" : ` (standby: ${standby.slice(0, 2).join(", ")})`}`),
+    buildPassedCheck(
+      { node },
+      `by ${node}${standby.length === 0 ? "" : ` (standby: ${standby.slice(0, 2).join(", ")})`}`,
+    ),
     ...byBgp,
   ]
 }
@@ -34,11 +37,11 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
 function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): ServiceCheck {
   const { sessions = [], service, announced } = input
   const [first] = sessions
-  if (nextHops.length === 0 && first !== undefined) return failedCheck({}, explainSessionsDown(input, first))
+  if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainSessionsDown(input, first))
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
-    return failedCheck({}, explainSessionDownCondition(input, condition.message))
+    return buildFailedCheck({}, explainSessionDownCondition(input, condition.message))
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
-  return passedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`)
+  return buildPassedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`)
 }

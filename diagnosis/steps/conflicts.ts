@@ -13,30 +13,32 @@ export function findAddressConflict(
   leader: string,
   resolutions: readonly ResolutionAttempt[],
 ): DiagnosisFinding | undefined {
-  const nodeOf = ({ mac, node }: ObservedReply) =>
+  const findNode = ({ mac, node }: ObservedReply) =>
     [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
-    byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: nodeOf(reply) })),
+    byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findNode(reply) })),
   )
   const other = replies.find(({ node }) => node !== leader)
   if (other === undefined) return undefined
   const { address, mac, node } = other
-  const senders = deduplicate(replies.map((one) => (one.node === undefined ? one.mac : `${one.node} (${one.mac})`)))
+  const senders = deduplicate(
+    replies.map((reply) => (reply.node === undefined ? reply.mac : `${reply.node} (${reply.mac})`)),
+  )
   return {
     effect: `is unreliable at ${address}`,
     measured: `${getNeighborProtocol(address)} replies come from ${formatList(senders)}`,
-    ...(node === undefined ? otherHost(input, address, mac) : otherNode(input, address, node, leader)),
+    ...(node === undefined ? explainOtherHost(input, address, mac) : explainOtherNode(input, address, node, leader)),
   }
 }
 
-function otherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
+function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
   const neighbours = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbours ?? [])
   const addresses = deduplicate(
-    neighbours.flatMap((one) => (one.mac === mac && one.address !== address ? one.address : [])),
+    neighbours.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )
   return {
     cause: "address-used-by-another-host",
-    reasons: `another host answers for the address (MAC ${mac})`,
+    reason: `another host answers for the address (MAC ${mac})`,
     evidence:
       addresses.length === 0
         ? []
@@ -50,7 +52,7 @@ function otherHost(input: DiagnosisInput, address: string, mac: string): CauseEx
   }
 }
 
-function otherNode(input: DiagnosisInput, address: string, other: string, leader: string): CauseExplanation {
+function explainOtherNode(input: DiagnosisInput, address: string, other: string, leader: string): CauseExplanation {
   const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)
@@ -58,7 +60,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   if (owner !== undefined)
     return {
       cause: "node-kernel-answers",
-      reasons: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
+      reason: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
       fix: [
         owner.name === "kube-ipvs0"
           ? {
@@ -69,10 +71,10 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
       ],
       commands: [{ text: `On ${other}`, run: `ip address show to ${address}` }],
     }
-  if (input.gossipCuts.some((pair) => pair.includes(other) && pair.includes(leader)))
+  if (input.gossipPartitions.some((pair) => pair.includes(other) && pair.includes(leader)))
     return {
       cause: "two-nodes-announce",
-      reasons: `${other} and ${leader} both answer for the address, and cannot reach each other by gossip`,
+      reason: `${other} and ${leader} both answer for the address, and cannot reach each other by gossip`,
       candidates: [
         { text: "A firewall blocks TCP or UDP port 7946 between the nodes" },
         {
@@ -87,7 +89,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
     return {
       cause: "node-proxies-arp",
       certainty: "probable",
-      reasons: `${other} also answers for the address, probably because proxy_arp is on`,
+      reason: `${other} also answers for the address, probably because proxy_arp is on`,
       fix: [
         {
           text: `Turn off proxy_arp on ${other}, for the interface and in net.ipv4.conf.all`,
@@ -98,7 +100,7 @@ function otherNode(input: DiagnosisInput, address: string, other: string, leader
   return {
     cause: "two-nodes-announce",
     certainty: "probable",
-    reasons: `${other} answers for the address, although ${leader} is elected`,
+    reason: `${other} answers for the address, although ${leader} is elected`,
     candidates: [
       { text: "The speakers disagree about the election", run: "troupe status layer2" },
       {

@@ -2,7 +2,7 @@ import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedEndpoint } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failedCheck, notProbedCheck, passedCheck, getObservation, unknownCheck } from "../checks.ts"
+import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildUnknownCheck } from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
 import {
   listServiceAddresses,
@@ -20,22 +20,22 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
     const observation = getObservation(input, node, "endpoints")
-    if (observation === undefined) return notProbedCheck(input, node, "endpoints", { node })
+    if (observation === undefined) return buildUnprobedCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
-      (one) =>
-        one.ready &&
-        (externalTrafficPolicy !== "Local" || one.node === node) &&
-        listServiceAddresses(input).some((address) => isSameFamily(address, one.address)),
+      (endpoint) =>
+        endpoint.ready &&
+        (externalTrafficPolicy !== "Local" || endpoint.node === node) &&
+        listServiceAddresses(input).some((address) => isSameFamily(address, endpoint.address)),
     )
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
       return all.every(({ outcome }) => outcome === "accepted")
-        ? passedCheck(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
-        : failedCheck(subject, endpointFailure(input, node, port, all))
+        ? buildPassedCheck(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
+        : buildFailedCheck(subject, explainEndpointFailure(input, node, port, all))
     })
     if (observation.omitted > 0)
       return [
-        unknownCheck({ node }, `${pluralize(observation.omitted, "endpoint port")} exceeded the probe limit`),
+        buildUnknownCheck({ node }, `${pluralize(observation.omitted, "endpoint port")} exceeded the probe limit`),
         ...checks,
       ]
     // Terminating endpoints may still serve. The ingress checks show whether they do.
@@ -43,7 +43,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
   })
 }
 
-function endpointFailure(
+function explainEndpointFailure(
   input: DiagnosisInput,
   from: string,
   port: number,
@@ -79,27 +79,27 @@ function endpointFailure(
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reasons: `${from} reaches neither the endpoints nor the speaker on ${formatList(lost)}`,
+      reason: `${from} reaches neither the endpoints nor the speaker on ${formatList(lost)}`,
       evidence: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
   const acceptsLocally = ({ node = "", address }: ObservedEndpoint) =>
     getObservation(input, node, "endpoints")?.endpoints.some(
-      (one) => one.address === address && one.port === port && one.outcome === "accepted",
+      (endpoint) => endpoint.address === address && endpoint.port === port && endpoint.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))
     return {
       ...common,
       cause: "endpoints-unreachable-from-node",
       certainty: "probable",
-      reasons: `${from} cannot reach the endpoints on ${formatList(nodes)}, although they accept connections from their own node`,
+      reason: `${from} cannot reach the endpoints on ${formatList(nodes)}, although they accept connections from their own node`,
       candidates: [podNetwork, policy, nodeDown],
     }
   if (bad.every(({ outcome }) => outcome === "refused"))
     return {
       ...common,
       cause: isPartial ? "some-endpoints-refuse" : "endpoints-refuse",
-      reasons: `${isPartial ? `${formatList(names)} ${selectSingularOrPlural(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
+      reason: `${isPartial ? `${formatList(names)} ${selectSingularOrPlural(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
           text: "The application listens on another port than targetPort, or only on localhost",
@@ -113,7 +113,7 @@ function endpointFailure(
     ...common,
     cause: isPartial ? "some-endpoints-silent" : "endpoints-silent",
     certainty: "probable",
-    reasons: `${formatList(names)} ${selectSingularOrPlural(names, "does", "do")} not answer on port ${port}`,
+    reason: `${formatList(names)} ${selectSingularOrPlural(names, "does", "do")} not answer on port ${port}`,
     candidates: [
       { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,

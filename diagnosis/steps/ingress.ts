@@ -4,13 +4,13 @@ import type { DiagnosisInput } from "../input.ts"
 import type { PortObservation, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
-  failedCheck,
+  buildFailedCheck,
   isProbeInapplicable,
-  notProbedCheck,
-  passedCheck,
+  buildUnprobedCheck,
+  buildPassedCheck,
   getObservation,
-  unknownCheck,
-  untestableCheck,
+  buildUnknownCheck,
+  buildUntestableCheck,
 } from "../checks.ts"
 import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import {
@@ -46,12 +46,12 @@ export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
-    failedCheck(
+    buildFailedCheck(
       {},
       {
         cause: "client-not-in-source-ranges",
         effect: `does not admit ${client}`,
-        reasons: "the client is outside spec.loadBalancerSourceRanges",
+        reason: "the client is outside spec.loadBalancerSourceRanges",
         measured: `the Service admits only ${formatList(sourceRanges)}`,
         fix: [
           { text: "Add the client's network", run: `kubectl -n ${service.namespace} edit service ${service.name}` },
@@ -69,17 +69,18 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
     const untestable = "traffic to each node (no second node on its segment)"
-    if (probers.length === 0) return [untestableCheck(subject, untestable, `no other node can probe ${node} directly`)]
+    if (probers.length === 0)
+      return [buildUntestableCheck(subject, untestable, `no other node can probe ${node} directly`)]
     return probers.flatMap((from) => {
-      const probes = getObservation(input, from, probeName)?.filter((one) => one.address === address)
-      if (probes === undefined) return notProbedCheck(input, from, probeName, subject)
-      return checkPath({ kind, subject, name: node, probes: probes.map((one) => ({ ...one, from })) })
+      const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
+      if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
+      return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
       getObservation(input, node, "answerers")?.some(
-        (one) => one.address === address && one.byBroadcast.replies.length > 0,
+        (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
       ...(leader === undefined || !usesProtocol(input, address, "layer2")
@@ -97,33 +98,33 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
   return [...direct, ...routed]
 }
 
-const placeOf = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
+const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
 
 function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
   const subject = { ...path.subject, protocol, port }
-  const [name, place] = [formatPorts([subject]), placeOf(path)]
-  if (protocol !== "TCP" && protocol !== "UDP") return untestableCheck(subject, name, `${protocol} is not probed`)
-  const all = path.probes.filter((one) => one.protocol === protocol && one.port === port)
-  if (all.length === 0) return unknownCheck(subject, `${name} was not probed ${place}`)
-  const withReason = (reason: string) =>
-    untestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
+  const [name, place] = [formatPorts([subject]), describePath(path)]
+  if (protocol !== "TCP" && protocol !== "UDP") return buildUntestableCheck(subject, name, `${protocol} is not probed`)
+  const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
+  if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
+  const reportUntestable = (reason: string) =>
+    buildUntestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return withReason("the nodes have no address on the segment")
+  if (sent.length === 0) return reportUntestable("the nodes have no address on the segment")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
-  if (allowed.length === 0) return withReason("loadBalancerSourceRanges excludes the nodes")
+  if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
   const bad = probes.find(({ outcome }) => outcome !== "accepted" && (protocol === "TCP" || outcome !== "silent"))
-  if (bad !== undefined) return failedCheck(subject, portFailure(input, path, bad))
+  if (bad !== undefined) return buildFailedCheck(subject, explainPortFailure(input, path, bad))
   if (protocol === "UDP")
-    return untestableCheck(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
-  if (probes.length > 0) return passedCheck(subject, `${name} accepts connections ${place}`)
-  return untestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
+    return buildUntestableCheck(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
+  if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
+  return buildUntestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
 }
 
-function portFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
+function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
   const { address, protocol, port, from, outcome, unreachable } = probe
   const { namespace, name: service } = input.service
-  const [name, place] = [formatPorts([probe]), placeOf(path)]
+  const [name, place] = [formatPorts([probe]), describePath(path)]
   const isRejected = outcome === "refused" || outcome === "unreachable"
   const symptom = `${name} ${isRejected ? "is rejected" : "times out"} ${place}`
   const icmp = unreachable === undefined ? "" : `, ICMP from ${unreachable.by}: ${unreachable.reason}`
@@ -139,7 +140,7 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Diagnosis
     return {
       ...common,
       cause: "port-has-no-endpoints",
-      reasons: `${name} has no ${isIpv6 ? "IPv6" : "IPv4"} endpoints`,
+      reason: `${name} has no ${isIpv6 ? "IPv6" : "IPv4"} endpoints`,
       fix: [
         {
           text: "Compare the name, protocol and targetPort of the Service port with the ports and addresses of the Pods",
@@ -158,14 +159,14 @@ function portFailure(input: DiagnosisInput, path: Path, probe: Probe): Diagnosis
   const uncertain = {
     ...common,
     certainty: "probable",
-    reasons: symptom,
+    reason: symptom,
     commands: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
   } as const
   if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
     return {
       ...uncertain,
       cause: "udp-port-closed",
-      reasons: `${name} is closed`,
+      reason: `${name} is closed`,
       candidates: [{ text: "A Pod does not listen on the target port", run: slices }, proxy, firewall],
     }
   if (path.kind === "router")
@@ -194,20 +195,20 @@ function findSegmentProblem(
   probe: Probe,
 ): CauseExplanation | undefined {
   const { address, mac, source = "" } = probe
-  const nameOf = (linkMac: string) =>
+  const findInterfaceName = (linkMac: string) =>
     listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac
   const working = deduplicate(
     probes
-      .filter((one) => one.port === probe.port && one.mac !== mac && one.outcome === "accepted")
-      .map((one) => nameOf(one.mac)),
+      .filter((other) => other.port === probe.port && other.mac !== mac && other.outcome === "accepted")
+      .map((other) => findInterfaceName(other.mac)),
   )
   if (working.length > 0) {
-    const isFiltered = isDroppedByRpFilter(input, node, nameOf(mac), source)
+    const isFiltered = isDroppedByRpFilter(input, node, findInterfaceName(mac), source)
     const problem = isFiltered ? `the reverse path filter (rp_filter=1) drops traffic on` : "connections fail on"
     return {
       cause: "several-interfaces-answer",
-      reasons: `${node} answers on ${formatList([...working, nameOf(mac)])}, and ${problem} ${nameOf(mac)}`,
-      evidence: [`Clients that cache ${mac}, the MAC of ${nameOf(mac)}, get no answer. Other clients do.`],
+      reason: `${node} answers on ${formatList([...working, findInterfaceName(mac)])}, and ${problem} ${findInterfaceName(mac)}`,
+      evidence: [`Clients that cache ${mac}, the MAC of ${findInterfaceName(mac)}, get no answer. Other clients do.`],
       fix: [
         {
           text: `Set interfaces: [${working.join(", ")}] in the L2Advertisement`,
@@ -221,7 +222,7 @@ function findSegmentProblem(
   return {
     cause: "pool-outside-node-subnets",
     certainty: "probable",
-    reasons: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
+    reason: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
         text: `If the segment does carry this subnet, a firewall or kube-proxy on ${node} drops the traffic`,

@@ -12,17 +12,17 @@ export function findInterfaceProblem(
   node: string,
   address: string,
 ): DiagnosisFinding | undefined {
-  const found = broadcastAddress(input, node, address) ?? unusableInterface(input, node, address)
-  return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reasons }
+  const found = explainBroadcastAddress(input, node, address) ?? explainUnusableInterface(input, node, address)
+  return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reason }
 }
 
-function broadcastAddress(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
+function explainBroadcastAddress(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
   const subnet = findAttachedSubnet(input, node, address)
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
   return {
     cause: "address-is-broadcast",
-    reasons: `the address is the broadcast address of ${subnet.text}`,
+    reason: `the address is the broadcast address of ${subnet.text}`,
     fix: [
       {
         text: "Remove the address from the pool",
@@ -32,7 +32,7 @@ function broadcastAddress(input: DiagnosisInput, node: string, address: string):
   }
 }
 
-function unusableInterface(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
+function explainUnusableInterface(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
@@ -47,7 +47,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   if (restriction === "down")
     return {
       cause: "interface-down",
-      reasons: `${name} on ${node} is down or has no carrier`,
+      reason: `${name} on ${node} is down or has no carrier`,
       fix: [
         { text: "Check the cable and the switch port" },
         { text: "Until the link is back, move the addresses to other nodes", run: `troupe drain ${node}` },
@@ -57,7 +57,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   if (restriction === "has-master")
     return {
       cause: "interface-is-port",
-      reasons: `${name} on ${node} is a port of ${master}, and speakers do not answer on member ports`,
+      reason: `${name} on ${node} is a port of ${master}, and speakers do not answer on member ports`,
       fix: [
         {
           text: `Name ${master} instead of ${name} in spec.interfaces`,
@@ -74,7 +74,7 @@ function unusableInterface(input: DiagnosisInput, node: string, address: string)
   }[restriction]
   return {
     cause: "interface-unusable",
-    reasons: `${name} on ${node} ${problem}`,
+    reason: `${name} on ${node} ${problem}`,
     fix: [{ text: "Change that setting, or announce the pool on another interface or by BGP" }],
     commands,
   }
@@ -87,7 +87,7 @@ export const describeMissingInterface = (
   names: readonly string[],
 ): CauseExplanation => ({
   cause: "interface-missing",
-  reasons: `the elected node ${node} has no usable interface ${formatList(names)}`,
+  reason: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],
   fix: [{ text: "Correct spec.interfaces", run: `kubectl -n ${installNamespace} edit l2advertisements` }],
   commands: [{ text: `On ${node}`, run: "ip -br link" }],

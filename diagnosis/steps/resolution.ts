@@ -4,7 +4,14 @@ import type { ServiceCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
-import { failedCheck, notProbedCheck, passedCheck, getObservation, unknownCheck, untestableCheck } from "../checks.ts"
+import {
+  buildFailedCheck,
+  buildUnprobedCheck,
+  buildPassedCheck,
+  getObservation,
+  buildUnknownCheck,
+  buildUntestableCheck,
+} from "../checks.ts"
 import { findAttachedInterfaces, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
@@ -17,14 +24,14 @@ export function checkResolution(input: DiagnosisInput, { leader, resolvers }: Pr
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
       .filter((node) => getObservation(input, node, "answerers") === undefined)
-      .map((node) => notProbedCheck(input, node, "answerers", { address }))
+      .map((node) => buildUnprobedCheck(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
       (getObservation(input, node, "answerers") ?? [])
-        .filter((one) => one.address === address)
-        .map((one) => ({ ...one, node })),
+        .filter((attempt) => attempt.address === address)
+        .map((attempt) => ({ ...attempt, node })),
     )
     if (leader === undefined || !usesProtocol(input, address, "layer2"))
-      return [...missing, ...resolutions.flatMap((one) => checkBgpOnly(input, one))]
+      return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
 }
@@ -40,9 +47,9 @@ function checkLayer2(
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
   if (getObservation(input, node, "interfaces") === undefined)
-    return [notProbedCheck(input, node, "interfaces", subject)]
-  const ineligibleReason = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
-  if (ineligibleReason !== undefined) return [failedCheck(subject, ineligibleReason)]
+    return [buildUnprobedCheck(input, node, "interfaces", subject)]
+  const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
+  if (finding !== undefined) return [buildFailedCheck(subject, finding)]
 
   const hasSubnet = findAttachedInterfaces(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
@@ -50,8 +57,8 @@ function checkLayer2(
   if (resolutions.length === 0) {
     const check =
       input.silentSpeakers.size > 0
-        ? unknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
-        : untestableCheck(
+        ? buildUnknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
+        : buildUntestableCheck(
             subject,
             `${protocol} (no second node on the segment)`,
             `no other node on the segment can test ${protocol}`,
@@ -59,21 +66,21 @@ function checkLayer2(
     return [check, ...subnetChecks]
   }
   // A subnet identifies its segment. Without one, interfaces of the same name are taken to be on the same segment.
-  const segments = Map.groupBy(resolutions, (one) => (hasSubnet ? "" : one.interface))
+  const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
     // If some node gets replies, ignore nodes that cannot reach the announcing node at all: their own link is at fault.
     const lost = segment.filter(
-      (one) => !isAnswered(one) && (answered.length === 0 || one.forNodeAddress?.replies.length),
+      (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
     if (lost.length === 0)
-      return passedCheck(
+      return buildPassedCheck(
         subject,
-        `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((one) => one.node)))}`,
+        `${node} answers ${protocol} requests from ${formatList(deduplicate(answered.map((attempt) => attempt.node)))}`,
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
-    if (isNeeded) return failedCheck(subject, explainUnansweredRequests(input, node, address, lost))
-    return unknownCheck(
+    if (isNeeded) return buildFailedCheck(subject, explainUnansweredRequests(input, node, address, lost))
+    return buildUnknownCheck(
       subject,
       `${node} does not answer ${protocol} on ${name}, which may be the segment of the clients (set spec.interfaces in the L2Advertisement)`,
     )
@@ -87,7 +94,7 @@ function checkLayer2(
  */
 function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
   const { layer2, bgp } = input.announced
-  if (bgp.length > 0 || listRecentClients(input).some((one) => one.address === address)) return []
+  if (bgp.length > 0 || listRecentClients(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
@@ -97,8 +104,8 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   )
   return [
     isIntended
-      ? untestableCheck({ address }, "the subnet of the segment", message)
-      : unknownCheck({ address }, message),
+      ? buildUntestableCheck({ address }, "the subnet of the segment", message)
+      : buildUnknownCheck({ address }, message),
   ]
 }
 
@@ -106,25 +113,25 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
 function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
-  if (subnet === undefined) return [notProbedCheck(input, node, "interfaces", { address })]
+  if (subnet === undefined) return [buildUnprobedCheck(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
     return [
-      unknownCheck(
+      buildUnknownCheck(
         { address },
         `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. The cause may be proxy ${protocol} or an address conflict`,
       ),
     ]
   const pool = input.pool?.name ?? ""
   return [
-    failedCheck(
+    buildFailedCheck(
       { address },
       {
         cause: "bgp-pool-in-node-subnet",
         effect: `does not answer clients in ${subnet} at ${address}`,
-        reasons: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
+        reason: `pool ${pool} is inside the nodes' subnet but is announced by BGP only`,
         measured: `no host answers ${protocol} for ${address}`,
         evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
         fix: [
@@ -145,6 +152,6 @@ export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceChec
   if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
-  const address = addresses.find((each) => condition.message.includes(` ${each}:`)) ?? addresses[0] ?? ""
-  return [failedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
+  const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
+  return [buildFailedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
 }

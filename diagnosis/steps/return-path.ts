@@ -5,13 +5,13 @@ import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
-  failedCheck,
+  buildFailedCheck,
   isProbeInapplicable,
-  notProbedCheck,
-  passedCheck,
+  buildUnprobedCheck,
+  buildPassedCheck,
   getObservation,
-  unknownCheck,
-  untestableCheck,
+  buildUnknownCheck,
+  buildUntestableCheck,
 } from "../checks.ts"
 import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
@@ -25,15 +25,15 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     input.client !== undefined &&
     !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
   )
-    return [unknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
+    return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getObservation(input, node, "returnPath")
-    if (observation === undefined) return notProbedCheck(input, node, "returnPath", { node })
+    if (observation === undefined) return buildUnprobedCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
     const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
-    if (missing !== undefined) return notProbedCheck(input, node, missing, { node })
-    const links = ingressLinks(input, node, observation)
+    if (missing !== undefined) return buildUnprobedCheck(input, node, missing, { node })
+    const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
       ...(client === undefined ? [] : [checkClient(input, node, links, client)]),
@@ -42,19 +42,19 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
   })
   const message =
     client === undefined ? "no client is known (name one with --from)" : "the path beyond the nodes cannot be probed"
-  return [...checks, untestableCheck({}, outsidePath, message)]
+  return [...checks, buildUntestableCheck({}, outsidePath, message)]
 }
 
 /** Selects the interfaces on which the Service's traffic arrives: those in its subnet, and those towards its routers. */
-function ingressLinks(
+function selectIngressLinks(
   input: DiagnosisInput,
   node: string,
   { arriving }: ReturnPathObservation,
 ): readonly IngressInterface[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (getObservation(input, node, "routers") ?? []).flatMap((one) =>
-    peers.includes(one.peer) ? one.interface : [],
+  const routed = (getObservation(input, node, "routers") ?? []).flatMap((probe) =>
+    peers.includes(probe.peer) ? probe.interface : [],
   )
   const attached = listServiceAddresses(input).flatMap((address) =>
     findAttachedInterfaces(input, node, address).map(({ name }) => name),
@@ -66,13 +66,13 @@ function ingressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const routeTo = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
+const findRoute = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
 export const isDroppedByRpFilter = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
   (getObservation(input, node, "returnPath")?.arriving ?? []).some(
-    (link) => link.interface === name && link.rpFilter === 1 && routeTo(link, source)?.accepted === false,
+    (link) => link.interface === name && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
 function checkClient(
@@ -82,24 +82,24 @@ function checkClient(
   { address, origin }: DiagnosedClient,
 ): ServiceCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return untestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
+    return buildUntestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
   const routes = links.flatMap((link) => {
-    const route = routeTo(link, address)
+    const route = findRoute(link, address)
     return route?.returnInterface === undefined ? [] : [{ link, route }]
   })
   const working = routes.find(({ route }) => route.accepted)
   if (working !== undefined)
-    return passedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
+    return buildPassedCheck({ node }, `${node} reaches ${address}${origin} through ${working.route.returnInterface}`)
   const effect = `does not answer ${address} at ${formatList(listServiceAddresses(input))}`
   const strict = routes.find(({ link }) => link.rpFilter === 1)
   if (strict !== undefined)
-    return failedCheck({ node }, { ...reversePathFilter(node, strict.link, strict.route, address), effect })
-  return failedCheck(
+    return buildFailedCheck({ node }, { ...explainReversePathFilter(node, strict.link, strict.route, address), effect })
+  return buildFailedCheck(
     { node },
     {
       cause: "no-return-route",
       effect,
-      reasons: `${node} has no route back to the client`,
+      reason: `${node} has no route back to the client`,
       measured: `${node} has no route to ${address}${origin}`,
       fix: [{ text: `Add a route or a default route on ${node}`, run: `ip route add ${address} via ROUTER` }],
       commands: [{ text: `On ${node}`, run: `ip route get ${address}` }],
@@ -121,19 +121,22 @@ function checkRoutedClients(
   const route = link?.sources.find(
     ({ prefix, gateway }) =>
       gateway !== undefined &&
-      links.every(({ sources }) => sources.some((one) => one.prefix === prefix && !one.accepted)),
+      links.every(({ sources }) => sources.some((route) => route.prefix === prefix && !route.accepted)),
   )
   if (link === undefined || route === undefined || observation.reversePathDrops === 0) return []
-  const finding = reversePathFilter(node, link, route, route.prefix)
+  const finding = explainReversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
     return [
-      unknownCheck({ node }, `${finding.reasons} from ${route.prefix}. Name a client with --from to test that client`),
+      buildUnknownCheck(
+        { node },
+        `${finding.reason} from ${route.prefix}. Name a client with --from to test that client`,
+      ),
     ]
   const effect = `probably does not answer some clients at ${formatList(listServiceAddresses(input))}`
-  return [failedCheck({ node }, { ...finding, effect, certainty: "probable" })]
+  return [buildFailedCheck({ node }, { ...finding, effect, certainty: "probable" })]
 }
 
-function reversePathFilter(
+function explainReversePathFilter(
   node: string,
   { interface: name }: IngressInterface,
   route: SourceRoute,
@@ -143,7 +146,7 @@ function reversePathFilter(
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",
-    reasons: `the reverse path filter on ${name} of ${node} drops client traffic`,
+    reason: `the reverse path filter on ${name} of ${node} drops client traffic`,
     measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.returnInterface}`,
     fix: [
       {

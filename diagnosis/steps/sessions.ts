@@ -22,9 +22,11 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
   const reported = classifyNotification(first) ?? classifyLastAttempt(first)
-  const finding: SessionFinding = (reported.cause === "bgp-session-down" ? byAttempts(session, edit) : undefined) ?? {
+  const finding: SessionFinding = (reported.cause === "bgp-session-down"
+    ? explainAttempts(session, edit)
+    : undefined) ?? {
     ...reported,
-    ...adviceFor(edit)[reported.cause],
+    ...buildAdvice(edit)[reported.cause],
   }
   const since = lostMs === undefined ? "" : ` (lost ${formatElapsed(nowMs - lostMs)} ago)`
   return {
@@ -36,10 +38,10 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
         ? describeUnreachableAddresses(listServiceAddresses(input))
         : "is announced by layer 2 only",
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
-    reasons: describeMissingSession(session, finding),
+    reason: describeMissingSession(session, finding),
     evidence: [
       ...(finding.evidence ?? []),
-      ...passwordChange(session, nowMs),
+      ...describePasswordChange(session, nowMs),
       ...(lastError === undefined ? [] : [`Last error on ${node}: ${lastError}`]),
     ],
   }
@@ -50,21 +52,24 @@ export const explainSessionDownCondition = (input: DiagnosisInput, line: string)
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeUnreachableAddresses(listServiceAddresses(input)),
-  reasons: line.slice(line.indexOf(": ") + 2),
+  reason: line.slice(line.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
 })
 
 const soonMs = 180_000
 
-function passwordChange({ node, peer, passwordChangedMs, lostMs }: NodeSession, nowMs: number): readonly string[] {
+function describePasswordChange(
+  { node, peer, passwordChangedMs, lostMs }: NodeSession,
+  nowMs: number,
+): readonly string[] {
   if (passwordChangedMs === undefined) return []
   const beforeMs = lostMs === undefined ? Number.NaN : lostMs - passwordChangedMs
-  const then = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
-  return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${then}.`]
+  const sequel = beforeMs >= 0 && beforeMs < soonMs ? ", and then the session was lost" : ""
+  return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${sequel}.`]
 }
 
-const adviceFor = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
+const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
   "bgp-wrong-as": { fix: [{ text: "Set myASN to the router's remote AS, and peerASN to its local AS", run }] },
   "bgp-shut-down-by-router": { fix: [{ text: "Enable the neighbor on the router" }] },
   "bgp-refused-by-router": {
@@ -96,7 +101,7 @@ const adviceFor = (run: string): Record<SessionErrorCause, Pick<SessionFinding, 
 })
 
 /** Interprets the unsigned test connections to the peer. */
-function byAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
+function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
   const [plain, other, closed] = [attempts.unsigned, attempts.fromOtherAddress, attempts.toClosedPort].map((attempt) =>
@@ -104,12 +109,12 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   )
   const icmp = "observation" in attempts.unsigned ? attempts.unsigned.observation.unreachable : undefined
   const hasPassword = authentication !== "none"
-  const probably = (
+  const buildProbableFinding = (
     cause: SessionFinding["cause"],
-    reasons: string,
+    reason: string,
     evidence: string,
     ...candidates: readonly Advice[]
-  ): SessionFinding => ({ cause, certainty: "probable", reasons, evidence: [evidence], candidates })
+  ): SessionFinding => ({ cause, certainty: "probable", reason, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,
     run: `tcpdump -ni any tcp port ${port}`,
@@ -122,15 +127,15 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   if (plain === "no-route")
     return {
       cause: "bgp-no-route-to-router",
-      reasons: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
+      reason: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
       fix: [{ text: "Correct peerAddress or vrf, or add a route on the nodes", run: edit }],
       commands: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
     }
   if (icmp !== undefined) {
     const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
     return icmp.reason === icmpReasons.prohibited || icmp.reason === icmpReasons.portClosed
-      ? probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall)
-      : probably(
+      ? buildProbableFinding("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall)
+      : buildProbableFinding(
           "bgp-no-route-to-router",
           "probably because a gateway has no route to the router",
           evidence,
@@ -138,9 +143,9 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
         )
   }
   if (plain === "refused")
-    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...adviceFor(edit)["bgp-port-closed"] }
+    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
   if (plain === "accepted" && hasPassword)
-    return probably(
+    return buildProbableFinding(
       "bgp-password-unexpected",
       "probably because the router expects no password",
       `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
@@ -153,7 +158,7 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
       run: `ping ${vrf === undefined ? "" : `-I ${vrf} `}${address}`,
     }
     const filters = plain === "silent" ? [firewall, password] : []
-    return probably(
+    return buildProbableFinding(
       "bgp-router-silent",
       "and the router does not respond",
       `${address} answered none of the probes.`,
@@ -164,14 +169,26 @@ function byAttempts(session: NodeSession, edit: string): SessionFinding | undefi
   }
   const evidence = `${address} is reachable, but does not answer ${node} on port ${port}.`
   if (hasPassword && other !== "silent")
-    return probably("bgp-wrong-password", "probably because of a wrong password", evidence, password, firewall)
+    return buildProbableFinding(
+      "bgp-wrong-password",
+      "probably because of a wrong password",
+      evidence,
+      password,
+      firewall,
+    )
   if (other === "accepted")
-    return probably(
+    return buildProbableFinding(
       "bgp-password-missing",
       "probably because the router expects a password",
       evidence,
       password,
       firewall,
     )
-  return probably("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall, password)
+  return buildProbableFinding(
+    "bgp-filtered",
+    `probably because a firewall blocks TCP port ${port}`,
+    evidence,
+    firewall,
+    password,
+  )
 }

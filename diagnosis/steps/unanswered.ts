@@ -25,16 +25,16 @@ export function explainUnansweredRequests(
 ): DiagnosisFinding {
   const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses([address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
-  const links = formatList(deduplicate(attempts.map((one) => one.interface)))
+  const links = formatList(deduplicate(attempts.map((attempt) => attempt.interface)))
   const measured = `${nodes} got no ${protocol} reply on ${links}`
-  const misconfigured = wrongSegment(input, leader, address, attempts)
+  const misconfigured = explainWrongSegment(input, leader, address, attempts)
   if (misconfigured !== undefined) return { ...misconfigured, effect, measured }
   if (attempts.every(({ byUnicast }) => byUnicast?.replies.length)) {
     const kind = protocol === "ARP" ? "broadcast" : "multicast"
     return {
       cause: "arp-broadcasts-lost",
       effect,
-      reasons: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
+      reason: `${leader} answers unicast ${protocol} requests, but ${kind} requests are lost`,
       measured: `${measured} to ${kind} requests`,
       candidates: [
         {
@@ -43,19 +43,19 @@ export function explainUnansweredRequests(
         { text: "The switch or access point drops the requests" },
       ],
       fix: [],
-      commands: [capture(leader, address)],
+      commands: [suggestCapture(leader, address)],
     }
   }
-  const counts = getObservation(input, leader, "receivedRequests")?.find((one) => one.address === address)
+  const counts = getObservation(input, leader, "receivedRequests")?.find((counters) => counters.address === address)
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
-  const received = probes.reduce((sum, one) => sum + one.byBroadcast + one.unicastToThisNode, 0)
-  const replied = probes.reduce((sum, one) => sum + one.repliesSent, 0)
+  const received = probes.reduce((sum, probe) => sum + probe.byBroadcast + probe.unicastToThisNode, 0)
+  const replied = probes.reduce((sum, probe) => sum + probe.repliesSent, 0)
   if (!attempts.some(({ forNodeAddress }) => forNodeAddress?.replies.length))
     return {
       cause: "segment-split",
       certainty: "probable",
       effect,
-      reasons: `${nodes} cannot reach ${leader} by ${protocol} on ${links}`,
+      reason: `${nodes} cannot reach ${leader} by ${protocol} on ${links}`,
       measured,
       candidates: [
         {
@@ -67,15 +67,17 @@ export function explainUnansweredRequests(
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
   const evidence = [`${leader} does answer ${protocol} for its own address.`]
-  if (counts === undefined) return { ...losses(input, leader, address).NoReply, measured, evidence }
+  if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
   return {
-    ...losses(input, leader, address)[received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"],
+    ...describeLosses(input, leader, address)[
+      received === 0 ? "RequestsLost" : replied === 0 ? "NotAnswering" : "RepliesLost"
+    ],
     measured: `${leader} received ${pluralize(received, "request")} and sent ${pluralize(replied, "reply", "replies")}, and ${measured}`,
     evidence,
   }
 }
 
-function wrongSegment(
+function explainWrongSegment(
   input: DiagnosisInput,
   leader: string,
   address: string,
@@ -87,14 +89,14 @@ function wrongSegment(
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      reasons: `${leader} announces on ${formatList(names)}, but the subnet of the address is on ${formatList(attached)}`,
+      reason: `${leader} announces on ${formatList(names)}, but the subnet of the address is on ${formatList(attached)}`,
       fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
   return {
     cause: "node-in-other-subnet",
     certainty: "probable",
-    reasons: `the elected node ${leader} has no interface in the subnet of the address`,
+    reason: `the elected node ${leader} has no interface in the subnet of the address`,
     fix: [{ text: "Select only the nodes of that subnet with nodeSelectors", run }],
   }
 }
@@ -106,18 +108,18 @@ export function explainReportedLoss(
   address: string,
   reason: string,
 ): DiagnosisFinding {
-  const all = losses(input, leader, address)
+  const all = describeLosses(input, leader, address)
   const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
   return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
 }
 
-const capture = (node: string, address: string): Advice => ({
+const suggestCapture = (node: string, address: string): Advice => ({
   text: `On ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
 
 /** The places where an exchange can fail, by the reason of the Reachable condition. */
-function losses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
+function describeLosses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
@@ -127,7 +129,7 @@ function losses({ installNamespace }: DiagnosisInput, leader: string, address: s
     text: `The speaker on ${leader} does not announce the address`,
     run: `troupe status layer2 --node ${leader}`,
   }
-  const common = { fix: [], commands: [capture(leader, address)] }
+  const common = { fix: [], commands: [suggestCapture(leader, address)] }
   return {
     RequestsLost: {
       ...common,
@@ -158,7 +160,7 @@ function losses({ installNamespace }: DiagnosisInput, leader: string, address: s
       cause: "arp-unanswered",
       certainty: "probable",
       effect: describeUnreachableAddresses([address]),
-      reasons: `${protocol} requests get no reply from ${leader}`,
+      reason: `${protocol} requests get no reply from ${leader}`,
       candidates: [antiSpoofing, firewall, speaker],
     },
   } satisfies Record<string, Loss>

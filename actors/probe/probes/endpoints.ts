@@ -44,12 +44,16 @@ function connect(
     const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(
       { address, port, timeoutMs: 10 * attemptTimeoutMs },
-      { opened: () => end({ outcome: "accepted" }), data: () => undefined, closed: (error) => end(failed(error)) },
+      {
+        opened: () => end({ outcome: "accepted" }),
+        data: () => undefined,
+        closed: (error) => end(classifyConnectError(error)),
+      },
     )
   })
 }
 
-function failed(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
+function classifyConnectError(error: NetworkError | undefined): Pick<ConnectionAttempt, "outcome" | "unreachable"> {
   if (error === undefined) return { outcome: "accepted" }
   if (error.code === "ECONNREFUSED" || error.code === "ECONNRESET") return { outcome: "refused" }
   if (error.code === "ETIMEDOUT") return { outcome: "silent" }

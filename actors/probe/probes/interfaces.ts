@@ -25,31 +25,33 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
     (link) =>
       subject.leader?.interfaces?.includes(link.name) || ips.some((ip) => findSourceAddress(link, ip) !== undefined),
   )
-  const concerned = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
+  const reported = [...new Set([...relevant, ...links.filter(({ canAnnounce }) => canAnnounce)])].slice(
     0,
     maxInterfaces,
   )
   const interfaces: ObservedInterface[] = []
-  for (const link of concerned) {
+  for (const link of reported) {
     const settings = host.settings(link.name)
     // The interface was removed since it was listed.
     if (!settings.ok && settings.error.code === "ENOENT") continue
     if (!settings.ok) return toProbeSystemError(settings.error)
     const master = links.find(({ index }) => index === link.masterIndex)?.name
-    interfaces.push(omitUndefined({ ...shown(link, own), ...settings.value, restriction: link.restriction, master }))
+    interfaces.push(
+      omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
+    )
   }
   const neighbours = host.neighbours(maxNeighborsRead)
   if (!neighbours.ok) return toProbeSystemError(neighbours.error)
-  const names = new Map(concerned.map(({ index, name }) => [index, name]))
-  const near = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
+  const names = new Map(reported.map(({ index, name }) => [index, name]))
+  const entries = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
     const name = names.get(interfaceIndex)
     // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
-  return toProbeSuccess({ interfaces, neighbours: near.slice(0, maxNeighbours) })
+  return toProbeSuccess({ interfaces, neighbours: entries.slice(0, maxNeighbours) })
 }
 
-const shown = ({ name, mac, loopback, up, canAnnounce, addresses }: ProbeLink, own: ReadonlySet<string>) => ({
+const describeLink = ({ name, mac, loopback, up, canAnnounce, addresses }: ProbeLink, own: ReadonlySet<string>) => ({
   name,
   mac: loopback ? "" : formatMac(mac),
   up,

@@ -44,12 +44,12 @@ export async function probeReturnPath({
   // In IPVS mode a node has the addresses of all Services.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: IngressInterface[] = []
-  for (const link of links.filter((link) => arrivesBy(link, subject)).slice(0, maxInterfaces)) {
+  for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
     const settings = host.settings(link.name)
     const own = link.addresses.find(({ address }) => !address.includes(":"))
     if (!settings.ok || own === undefined) continue
-    const accepts = (from: string) => host.accepts(from, own.address, link.index)
-    const sources = sourcesOf(routes.value, names, ownAddresses, accepts)
+    const checkReversePath = (from: string) => host.accepts(from, own.address, link.index)
+    const sources = listSourceRoutes(routes.value, names, ownAddresses, checkReversePath)
     arriving.push({
       interface: link.name,
       rpFilter: settings.value.rpFilter,
@@ -64,22 +64,22 @@ export async function probeReturnPath({
 }
 
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
-const arrivesBy = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
+const isIngressLink = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
-function sourcesOf(
+function listSourceRoutes(
   routes: readonly HostRoute[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
-  accepts: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
+  checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
 ): readonly SourceRoute[] {
   // The kernel lists the routes of a prefix by metric, so the first one must win.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
-  const everywhere = "0.0.0.0/0"
-  const prefixes = [...new Set([...known.keys(), everywhere])].flatMap((text) => parsePrefix(text) ?? [])
+  const defaultRoute = "0.0.0.0/0"
+  const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
   const sources = prefixes.flatMap((prefix): SourceRoute[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
-    const accepted = example === undefined ? undefined : accepts(example)
+    const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip prefixes without a valid client address.
     if (accepted?.ok !== true) return []
     const route = known.get(prefix.text)

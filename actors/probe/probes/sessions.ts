@@ -22,8 +22,8 @@ const closedPort = 1790
 export async function probeSessions(context: ProbeContext): Promise<ProbeResult<SessionsObservation>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
-  const shown = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
-  return toProbeSuccess({ sessions: shown })
+  const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
+  return toProbeSuccess({ sessions: observed })
 }
 
 async function probeSession(session: SessionReport, context: ProbeContext): Promise<ObservedSession> {
@@ -39,36 +39,36 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
     authentication: transport.authentication,
     vrf: transport.vrf,
     lastError,
-    attempts: state === "established" ? undefined : await attempts(findRouterPath(session, context), port, context),
+    attempts: state === "established" ? undefined : await probePeer(findRouterPath(session, context), port, context),
   })
 }
 
-async function attempts(
+async function probePeer(
   path: ProbeResult<RouterPath>,
   port: number,
   context: ProbeContext,
 ): Promise<BgpConnectionAttempts> {
-  const none = (reason: ProbeResult<never>): BgpConnectionAttempts => ({
+  const failAll = (reason: ProbeResult<never>): BgpConnectionAttempts => ({
     unsigned: reason,
     fromOtherAddress: reason,
     toClosedPort: reason,
   })
-  if (!("observation" in path)) return none(path)
+  if (!("observation" in path)) return failAll(path)
   const mac = await resolveNextHopMac(path.observation, context)
-  if (!("observation" in mac)) return none(mac)
+  if (!("observation" in mac)) return failAll(mac)
   const { link, peer, gateway } = path.observation
   const source = selectSourceAddress(link, getIpFamily(peer), gateway ?? peer)
   if (source === undefined)
-    return none(toProbeFailure("not-known", `${link.name} has no source address for a probe of the peer`))
-  const begin = (from: AddressPair, at: number) =>
-    attempt(link, { ...from, port: at, mac: mac.observation }, context.environment)
+    return failAll(toProbeFailure("not-known", `${link.name} has no source address for a probe of the peer`))
+  const tryPort = (from: AddressPair, at: number) =>
+    tryHandshake(link, { ...from, port: at, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
-    begin({ source, destination: peer }, port),
-    begin({ source, destination: peer }, closedPort),
+    tryPort({ source, destination: peer }, port),
+    tryPort({ source, destination: peer }, closedPort),
     findAlternateSource(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
       if (pair === undefined)
         return toProbeFailure("not-applicable", "this node and the peer have no other addresses on their segment")
-      const result = await begin(pair, port)
+      const result = await tryPort(pair, port)
       return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
     }),
   ])
@@ -80,14 +80,14 @@ async function attempts(
   }
 }
 
-async function attempt(
+async function tryHandshake(
   link: ProbeLink,
   target: HandshakeTarget,
   environment: Environment,
 ): Promise<ProbeResult<ConnectionAttempt>> {
   const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
   if (!handshakes.ok) return toProbeSystemError(handshakes.error)
-  const { mac: _, outcome, ...rest } = await handshakes.value.begin(target)
+  const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()
   return toProbeSuccess({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })
 }

@@ -18,12 +18,13 @@ export function explainNoBgp(
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
-  if (find("advertised") !== undefined) return { ...noPeer(input), measured: "no node has a BGP peer for the route" }
+  if (find("advertised") !== undefined)
+    return { ...explainMissingPeer(input), measured: "no node has a BGP peer for the route" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
   if (conflict !== undefined)
     return {
       cause: "advertisements-conflict",
-      reasons: "two BGPAdvertisements contradict each other",
+      reason: "two BGPAdvertisements contradict each other",
       measured: describeBgpReason(conflict),
       fix: [{ text: "Set the same value in both BGPAdvertisements", run: edit }],
     }
@@ -38,14 +39,14 @@ export function explainNoBgp(
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      reasons: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
+      reason: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeBgpReason(others),
       fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function noPeer(input: DiagnosisInput): CauseExplanation {
+function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),
@@ -53,13 +54,13 @@ function noPeer(input: DiagnosisInput): CauseExplanation {
   if (dangling === undefined && peers.length > 0)
     return {
       cause: "no-bgp-peer",
-      reasons: "no BGPPeer of the advertisement is active on an announcing node",
+      reason: "no BGPPeer of the advertisement is active on an announcing node",
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
     findMisplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
-      reasons:
+      reason:
         dangling === undefined
           ? "there is no BGPPeer"
           : `BGPAdvertisement ${dangling.name} names the peer ${dangling.peer}, which does not exist`,

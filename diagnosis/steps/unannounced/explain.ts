@@ -12,25 +12,26 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
   const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
-    if (configurationErrors.length > 0) return notInForce(input)
+    if (configurationErrors.length > 0) return explainInvalidConfiguration(input)
     return {
       cause: "no-speaker",
-      reasons: "no speaker is ready",
+      reason: "no speaker is ready",
       measured: "no node announces the address",
       evidence: [...silentSpeakers.values()].slice(0, 5),
       fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
     }
   }
   const stopped = verdicts.find(({ decision }) => decision.kind === "stopped")
-  if (stopped !== undefined && pool === undefined) return foreignAddress(input, stopped)
+  if (stopped !== undefined && pool === undefined) return explainForeignAddress(input, stopped)
   const ready = listServingEndpoints({ key: service.key, endpoints })
-  if (ready.length === 0) return noEndpoint(input)
+  if (ready.length === 0) return explainMissingEndpoints(input)
   const configured = (pool?.l2Advertisements.length ?? 0) + (pool?.bgpAdvertisements.length ?? 0)
-  if (configured === 0 && configurationErrors.length > 0) return { ...notInForce(input), certainty: "probable" }
+  if (configured === 0 && configurationErrors.length > 0)
+    return { ...explainInvalidConfiguration(input), certainty: "probable" }
   if (pool !== undefined && configured === 0)
     return {
       cause: "pool-not-advertised",
-      reasons: `no advertisement selects pool ${pool.name}`,
+      reason: `no advertisement selects pool ${pool.name}`,
       measured: `neither an L2Advertisement nor a BGPAdvertisement selects pool ${pool.name}`,
       fix: [
         {
@@ -45,41 +46,44 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
   const found = byLayer2 ?? explainNoBgp(input, verdicts)
   if (found !== undefined) return found
   return configurationErrors.length > 0
-    ? notInForce(input)
+    ? explainInvalidConfiguration(input)
     : {
         cause: "no-speaker",
         certainty: "probable",
-        reasons: "no speaker announces the address yet",
+        reason: "no speaker announces the address yet",
         measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
 
-const notInForce = ({ configurationErrors, installNamespace }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
+const explainInvalidConfiguration = ({
+  configurationErrors,
+  installNamespace,
+}: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
-  reasons: "the configuration is invalid, and the last valid one does not announce the address",
+  reason: "the configuration is invalid, and the last valid one does not announce the address",
   measured: "the speakers use the last valid configuration",
   evidence: configurationErrors.slice(0, 5),
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
-function foreignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
-  if (input.configurationErrors.length > 0) return notInForce(input)
+function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
+  if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
   return {
     cause: "address-in-no-pool",
-    reasons: "the address is in no pool",
+    reason: "the address is in no pool",
     measured: stopped.reasons.map(describeServiceReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
   }
 }
 
-function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const selector = Object.entries(service.selector).map(([key, value]) => `${key}=${value}`)
   const pods = `kubectl -n ${service.namespace} get pods${selector.length === 0 ? "" : ` -l ${selector.join(",")}`}`
   if (endpoints.length === 0)
     return {
       cause: "no-endpoint",
-      reasons: selector.length === 0 ? "it has no selector and no endpoints" : "it has no endpoints",
+      reason: selector.length === 0 ? "it has no selector and no endpoints" : "it has no endpoints",
       measured: "a Service without endpoints is not announced",
       fix: [
         { text: "Check that spec.selector matches running Pods, and that they have the named target ports", run: pods },
@@ -87,7 +91,7 @@ function noEndpoint({ endpoints, service }: DiagnosisInput): Omit<DiagnosisFindi
     }
   return {
     cause: "no-endpoint-ready",
-    reasons: "none of its Pods is ready",
+    reason: "none of its Pods is ready",
     measured: `0 of ${pluralize(endpoints.length, "endpoint")} ready`,
     fix: [{ text: "Check the Pods and their readiness probes", run: pods }],
   }

@@ -26,14 +26,14 @@ export function explainNoLayer2(
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(listLayer2Reasons)
-  const has = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
+  const findReason = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
-  const shared = has("shared-ip-with-service-selector")
+  const shared = findReason("shared-ip-with-service-selector")
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
-      reasons: "it shares its address, and its L2Advertisement has serviceSelectors",
+      reason: "it shares its address, and its L2Advertisement has serviceSelectors",
       measured: describeLayer2Reason(shared),
       evidence: [
         "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
@@ -47,7 +47,7 @@ export function explainNoLayer2(
   if (lacking !== undefined)
     return {
       cause: "no-local-endpoint",
-      reasons: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
+      reason: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
       measured: describeLayer2Reason(lacking),
       fix: [
         {
@@ -55,11 +55,11 @@ export function explainNoLayer2(
         },
       ],
     }
-  const others = has("no-advertisement-selects-service")
+  const others = findReason("no-advertisement-selects-service")
   if (others !== undefined)
     return {
       cause: "advertisement-for-other-services",
-      reasons: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
+      reason: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeLayer2Reason(others),
       fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
@@ -67,11 +67,11 @@ export function explainNoLayer2(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),
   )
   if (dropped.size > 0) return explainIneligibleNodes(input, dropped, "l2advertisements")
-  const uncovered = has("no-advertisement-covers-node")
+  const uncovered = findReason("no-advertisement-covers-node")
   if (uncovered !== undefined)
     return {
       cause: "advertisement-for-no-node",
-      reasons: `L2Advertisement ${formatList(advertisements)} selects no node that has a speaker`,
+      reason: `L2Advertisement ${formatList(advertisements)} selects no node that has a speaker`,
       measured: describeLayer2Reason(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },

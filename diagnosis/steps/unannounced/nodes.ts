@@ -4,7 +4,8 @@ import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList, deduplicate, selectSingularOrPlural } from "../../text.ts"
 
-const key = (evidence: ExclusionReason): string => (typeof evidence === "string" ? evidence : evidence.kind)
+const getReasonKind = (exclusion: ExclusionReason): string =>
+  typeof exclusion === "string" ? exclusion : exclusion.kind
 
 type NodeCause = Extract<
   DiagnosisCause,
@@ -18,7 +19,7 @@ type NodeCause = Extract<
   | "advertisement-for-no-node"
 >
 
-const droppedCauses: Readonly<Record<string, NodeCause>> = {
+const causeByExclusion: Readonly<Record<string, NodeCause>> = {
   "no-local-endpoint": "no-local-endpoint",
   "exclude-label": "node-excluded",
   "network-unavailable": "node-network-unavailable",
@@ -42,15 +43,19 @@ export function explainIneligibleNodes(
   all: ReadonlyMap<string, ExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<DiagnosisFinding, "effect"> {
-  const dropped = relevantNodes(input, all)
-  const found = new Set([...dropped.values()].map((evidence) => droppedCauses[key(evidence)]))
-  const [cause = "no-speaker"] = deduplicate(Object.values(droppedCauses)).filter((one) => found.has(one))
-  const nodes = [...dropped].flatMap(([node, evidence]) => (droppedCauses[key(evidence)] === cause ? [node] : []))
+  const excluded = selectRelevantNodes(input, all)
+  const found = new Set([...excluded.values()].map((exclusion) => causeByExclusion[getReasonKind(exclusion)]))
+  const [cause = "no-speaker"] = deduplicate(Object.values(causeByExclusion)).filter((candidate) =>
+    found.has(candidate),
+  )
+  const nodes = [...excluded].flatMap(([node, exclusion]) =>
+    causeByExclusion[getReasonKind(exclusion)] === cause ? [node] : [],
+  )
   return {
-    ...wordsFor(input, cause, nodes, advertisements),
+    ...describeCause(input, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
-    evidence: [...dropped].slice(0, 8).map(([node, evidence]) => `${node}: ${describeExclusion(evidence)}`),
+    evidence: [...excluded].slice(0, 8).map(([node, exclusion]) => `${node}: ${describeExclusion(exclusion)}`),
   }
 }
 
@@ -58,7 +63,7 @@ export function explainIneligibleNodes(
  * Selects the nodes whose exclusion explains the failure. With `externalTrafficPolicy: Local`, these are the nodes that
  * have an endpoint.
  */
-function relevantNodes(
+function selectRelevantNodes(
   { service, endpoints }: DiagnosisInput,
   all: ReadonlyMap<string, ExclusionReason>,
 ): ReadonlyMap<string, ExclusionReason> {
@@ -69,17 +74,17 @@ function relevantNodes(
   return hosts.length > 0 ? new Map(hosts) : all
 }
 
-function wordsFor(
+function describeCause(
   { service, installNamespace }: DiagnosisInput,
   cause: NodeCause,
   nodes: readonly string[],
   advertisements: string,
-): Pick<DiagnosisFinding, "reasons" | "fix"> {
+): Pick<DiagnosisFinding, "reason" | "fix"> {
   const [node = ""] = nodes
   switch (cause) {
     case "no-local-endpoint":
       return {
-        reasons: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
+        reason: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
         fix: [
           { text: "Schedule a Pod on a selected node, or extend nodeSelectors" },
           {
@@ -90,17 +95,17 @@ function wordsFor(
       }
     case "node-excluded":
       return {
-        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
+        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the label exclude-from-external-load-balancers`,
         fix: [{ run: `kubectl label node ${node} node.kubernetes.io/exclude-from-external-load-balancers-` }],
       }
     case "node-network-unavailable":
       return {
-        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the condition NetworkUnavailable`,
+        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the condition NetworkUnavailable`,
         fix: [{ text: "Check the CNI, which sets this condition", run: `kubectl describe node ${node}` }],
       }
     case "node-out-of-service":
       return {
-        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the taint out-of-service`,
+        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "has", "have")} the taint out-of-service`,
         fix: [
           {
             text: "Remove the taint when the node is back",
@@ -110,12 +115,12 @@ function wordsFor(
       }
     case "node-drained":
       return {
-        reasons: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "is", "are")} drained`,
+        reason: `${formatList(nodes)} ${selectSingularOrPlural(nodes, "is", "are")} drained`,
         fix: [{ run: `troupe drain ${node} --undo` }],
       }
     case "node-in-other-subnet":
       return {
-        reasons: "no node has an interface in the subnet of the address",
+        reason: "no node has an interface in the subnet of the address",
         fix: [
           {
             text: "Use an address from the nodes' subnet, or remove the policy subnet-aware",
@@ -125,12 +130,12 @@ function wordsFor(
       }
     case "advertisement-for-no-node":
       return {
-        reasons: "its advertisement selects no node that has a speaker",
+        reason: "its advertisement selects no node that has a speaker",
         fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${installNamespace} edit ${advertisements}` }],
       }
     case "no-speaker":
       return {
-        reasons: `the speaker on ${formatList(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
+        reason: `the speaker on ${formatList(nodes)} is not running or not responding${service.externalTrafficPolicy === "Local" ? ", and no other eligible node has a local endpoint" : ""}`,
         fix: [{ text: "Check the speaker Pods", run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
   }

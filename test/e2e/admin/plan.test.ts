@@ -79,7 +79,7 @@ test("real speakers and a real router behave as explain and plan predict", async
       (await actions.readServiceAddress(lab, "web")) === next ? next : undefined,
     )
     await actions.waitForHttpResponse(lab, next)
-    t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "nobody")
+    t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "no node")
     await actions.waitForRoute(lab, `${shop}/32`, rest)
     const after = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.deepEqual([after.services, after.objects.map(({ change }) => change)], [[], ["none", "none"]])

@@ -8,7 +8,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 export const installNamespace = "metallb-system"
 export const options = { installNamespace, loadBalancerClass: "" }
 
-export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
+export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
 export const set = (...objects: JsonObject[]): ObjectSet => createObjectSet(objects, installNamespace)
 
 export const resource = (kind: string, name: string, spec: JsonObject = {}, version = "v1beta1"): JsonObject => ({

@@ -41,16 +41,19 @@ test("the cluster's IP families are derived from ServiceCIDRs, nodes or Services
   const own = (...clusterIPs: string[]) => service({ clusterIPs }, "kubernetes")
   const node = (...podCIDRs: string[]) => ({ kind: "Node", metadata: { name: "n" }, spec: { podCIDRs } })
   const range = (...cidrs: string[]) => ({ kind: "ServiceCIDR", metadata: { name: "kubernetes" }, spec: { cidrs } })
-  t.deepEqual(families(), { families: ["IPv4"], certain: false })
-  t.deepEqual(families(own("fd00::1")), { families: ["IPv6"], certain: false })
+  t.deepEqual(families(), { families: ["IPv4"], isCertain: false })
+  t.deepEqual(families(own("fd00::1")), { families: ["IPv6"], isCertain: false })
   t.deepEqual(families(own("10.0.0.1"), service({ clusterIPs: ["10.0.0.2", "fd00::2"] }, "b")), {
     families: ["IPv4", "IPv6"],
-    certain: true,
+    isCertain: true,
   })
-  t.deepEqual(families(own("fd00::1"), node("10.1.0.0/24", "fd01::/64")), { families: ["IPv6", "IPv4"], certain: true })
-  t.deepEqual(families(own("10.0.0.1"), node("10.1.0.0/24")), { families: ["IPv4"], certain: true })
-  t.deepEqual(families(range("10.0.0.0/16"), node("10.1.0.0/24", "fd01::/64")), { families: ["IPv4"], certain: true })
-  t.deepEqual(families(range("fd00::/108", "10.0.0.0/16")), { families: ["IPv6", "IPv4"], certain: true })
+  t.deepEqual(families(own("fd00::1"), node("10.1.0.0/24", "fd01::/64")), {
+    families: ["IPv6", "IPv4"],
+    isCertain: true,
+  })
+  t.deepEqual(families(own("10.0.0.1"), node("10.1.0.0/24")), { families: ["IPv4"], isCertain: true })
+  t.deepEqual(families(range("10.0.0.0/16"), node("10.1.0.0/24", "fd01::/64")), { families: ["IPv4"], isCertain: true })
+  t.deepEqual(families(range("fd00::/108", "10.0.0.0/16")), { families: ["IPv6", "IPv4"], isCertain: true })
 })
 
 test("a Service gets cluster IPs according to its policy, and keeps existing ones", (t) => {

@@ -5,7 +5,7 @@ import type { Manifest } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
-const manifest = (object: JsonObject): Manifest => ({ file: "test", object, lineOf: () => 1 })
+const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
 const options = { installNamespace, loadBalancerClass: "" }
 
 /** Few addresses, so that Services compete for them. */

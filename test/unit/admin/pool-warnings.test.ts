@@ -18,8 +18,8 @@ function check(annotations: Readonly<Record<string, string>>): string {
       status: { addresses: [{ type: "InternalIP", address: "192.0.2.11" }] },
     },
   ]
-  const manifests = objects.map((object) => ({ object, lineOf: () => 1 }))
-  const { findings } = checkManifests(manifests, [], { mode: "native", installNamespace: namespace, complete: true })
+  const manifests = objects.map((object) => ({ object, findLine: () => 1 }))
+  const { findings } = checkManifests(manifests, [], { mode: "native", installNamespace: namespace, isComplete: true })
   return findings.map(({ severity, text }) => `${severity}: ${text}`).join("\n")
 }
 

@@ -49,7 +49,7 @@ async function setUp(fake: FakePeer) {
     })
   peer("router", fake.port)
   // Nothing listens on the discard port.
-  peer("nobody", 9)
+  peer("refusing", 9)
   put(
     "v1",
     "Service",
@@ -117,21 +117,21 @@ requires(linux)(
       fake.close()
       await end()
     })
-    const there = async () => {
+    const isSettled = async () => {
       const status = fs.existsSync(socket)
         ? JSON.parse((await get({ socketPath: socket }, "/debug/status")).body)
         : null
       const sessions: { name: string; prefixesSent: number; lastError?: string }[] = status?.sessions ?? []
       return (
         sessions.some(({ name, prefixesSent }) => name === "router" && prefixesSent === 1) &&
-        sessions.some(({ name, lastError }) => name === "nobody" && lastError !== undefined)
+        sessions.some(({ name, lastError }) => name === "refusing" && lastError !== undefined)
       )
     }
-    await until("the route at the peer", there)
+    await until("the route at the peer", isSettled)
     // Take the session down once with a Shutdown Communication, and let it recover.
     fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
-    await until("again", async () => fake.connections.length === 2 && (await there()))
+    await until("again", async () => fake.connections.length === 2 && (await isSettled()))
 
     const quoted = address.replaceAll(".", "\\.")
     const down = 'peer sent NOTIFICATION Cease/Administrative Shutdown ("back in a minute")'
@@ -139,9 +139,9 @@ requires(linux)(
     t.is(all.code, 2, "a session is down")
     const [head = "", ...lines] = all.out.trim().replaceAll(/ +/g, " ").split("\n")
     t.is(head, "NODE PEER ADDRESS STATE SINCE LOST PREFIXES BFD")
-    t.regex(lines[0] ?? "", new RegExp(`^alpha nobody ${quoted}:9 \\S+ \\S+ - 0 of 1 -$`))
+    t.regex(lines[0] ?? "", new RegExp(`^alpha refusing ${quoted}:9 \\S+ \\S+ - 0 of 1 -$`))
     t.regex(lines[1] ?? "", new RegExp(`^alpha router ${quoted}:1790 established \\S+ 1x 1 of 1 -$`))
-    t.regex(lines[3] ?? "", /^nobody on alpha: failed to connect to /)
+    t.regex(lines[3] ?? "", /^refusing on alpha: failed to connect to /)
     t.is(lines[4], `router on alpha (resolved): ${down}`)
 
     const one = await troupe("status", "bgp", "router", "--routes")
@@ -178,7 +178,7 @@ requires(linux)(
     t.regex(status.out, /\nalpha\n[^]*BGP +1 Services announced, 1 of 2 sessions established\n/)
     t.regex(
       status.out,
-      /^1 problem found:\n {2}alpha: BGP session to nobody is down \(state \w+\)\. Last error: failed to connect to /,
+      /^1 problem found:\n {2}alpha: BGP session to refusing is down \(state \w+\)\. Last error: failed to connect to /,
     )
     t.is(status.code, 2)
     t.regex((await troupe("status", "layer2")).out, /\ndefault\/web +192\.0\.2\.10 +alpha +all +-\n/)
@@ -194,7 +194,7 @@ requires(linux)(
     t.regex(
       ofCluster,
       new RegExp(
-        `^NODE PEER ADDRESS STATE SINCE BFD\nalpha nobody ${quoted} (Active|Idle|Connect) - N/A\n[^]*\nnobody on alpha: failed`,
+        `^NODE PEER ADDRESS STATE SINCE BFD\nalpha refusing ${quoted} (Active|Idle|Connect) - N/A\n[^]*\nrefusing on alpha: failed`,
       ),
     )
     t.regex(
@@ -244,7 +244,7 @@ requires(linux)(
     const named = [...series.keys()].filter((one) => one.includes(labels)).map((one) => one.replace(labels, ""))
     t.deepEqual(named.sort(), Object.keys(expected).sort(), "every series is checked")
 
-    server.objects.delete("metallb.io/v1beta2", "BGPPeer", "nobody", namespace)
+    server.objects.delete("metallb.io/v1beta2", "BGPPeer", "refusing", namespace)
     await until("its series are gone", async () => ![...(await scraped()).keys()].some((one) => one.includes(':9"')))
     t.is((await scraped()).get(`metallb_bgp_session_up${labels}`), 1)
   },

@@ -3,7 +3,7 @@ import type { BgpMode } from "../../../config/modes.ts"
 import { checkManifests } from "../../../admin/manifests/check.ts"
 import { parseManifests } from "../../../admin/manifests/parse.ts"
 
-const options = { mode: "native" as BgpMode, installNamespace: "metallb-system", complete: false }
+const options = { mode: "native" as BgpMode, installNamespace: "metallb-system", isComplete: false }
 
 /** Returns the findings of `config check` as `severity line object field: text`. */
 function check(text: string, more: Partial<typeof options> = {}): string[] {
@@ -80,7 +80,7 @@ test("an overlap with a pool in the cluster is reported on the pool in the file"
   const parsed = parseManifests([{ name: "f", text: pool("a", "10.0.0.128/25") }]).manifests
   const [present] = parseManifests([{ name: "x", text: pool("b", "10.0.0.0/24") }]).manifests
   const { file: _, ...cluster } = present ?? parsed[0] ?? t.fail()
-  const { findings } = checkManifests([cluster, ...parsed], [], { ...options, complete: true })
+  const { findings } = checkManifests([cluster, ...parsed], [], { ...options, isComplete: true })
   const found = findings.find(({ text }) => text.includes("overlaps"))
   t.like(found, { file: "f", line: 7, object: "IPAddressPool metallb-system/a" })
   t.regex(found?.text ?? "", /\nit conflicts with IPAddressPool metallb-system\/b, in the cluster$/)
@@ -122,7 +122,7 @@ test("an alias that no file defines may be in the cluster", (t) => {
   const at = "7 BGPAdvertisement metallb-system/b spec.communities"
   const errors = (found: readonly string[]) => found.filter((line) => !line.startsWith("warning"))
   t.deepEqual(errors(check(advertisement)), [`${at}: ${error}${hint}`])
-  t.deepEqual(errors(check(advertisement, { complete: true })), [`${at}: ${error}`])
+  t.deepEqual(errors(check(advertisement, { isComplete: true })), [`${at}: ${error}`])
 })
 
 test("a missing Secret is a warning, and a missing BFD profile is an error", (t) => {
@@ -140,7 +140,7 @@ test("a missing Secret is a warning, and a missing BFD profile is an error", (t)
     `warning 7 BGPPeer metallb-system/p spec.passwordSecret: ${missing}${hint}`,
     `7 BGPPeer metallb-system/p spec.bfdProfile: ${profile}${hint}`,
   ])
-  t.deepEqual(check(peer, { mode: "frr", complete: true }).slice(0, 1), [
+  t.deepEqual(check(peer, { mode: "frr", isComplete: true }).slice(0, 1), [
     `7 BGPPeer metallb-system/p spec.passwordSecret: ${missing}`,
   ])
   const secret = `
@@ -191,14 +191,14 @@ test("valid but suspicious settings give warnings", (t) => {
     check(
       pool("a", "10.0.0.0/24") +
         resource("L2Advertisement", "x", "ipAddressPools:\n- b") +
-        resource("BGPAdvertisement", "y", "ipAddressPools: [c]\npeers: [nobody]"),
+        resource("BGPAdvertisement", "y", "ipAddressPools: [c]\npeers: [absent]"),
     ),
     [
       "warning 2 IPAddressPool metallb-system/a: no advertisement selects this pool, so its addresses are assigned but not reachable",
       "warning 15 L2Advertisement metallb-system/x spec.ipAddressPools[0]: there is no IPAddressPool b",
       "warning 17 BGPAdvertisement metallb-system/y: this advertisement has no effect because there is no BGPPeer",
       "warning 22 BGPAdvertisement metallb-system/y spec.ipAddressPools[0]: there is no IPAddressPool c",
-      "warning 23 BGPAdvertisement metallb-system/y spec.peers[0]: there is no BGPPeer nobody",
+      "warning 23 BGPAdvertisement metallb-system/y spec.peers[0]: there is no BGPPeer absent",
     ],
   )
 })

@@ -222,7 +222,7 @@ peers:
   const report = checkManifests(manifests, errors, {
     mode: "native",
     installNamespace: "metallb-system",
-    complete: false,
+    isComplete: false,
   })
   t.deepEqual(report.findings, [])
   t.is(report.resources, 5)
@@ -256,7 +256,7 @@ test("conversion errors use MetalLB's messages where it has them", (t) => {
   t.is(peer("hold-time: soon"), 'invalid hold time "soon": time: invalid duration "soon"')
   t.is(peer("keepalive-time: x"), 'invalid keepalive time "x": time: invalid duration "x"')
   t.is(peer("peer-port: high"), "peers[0].peer-port must be a whole number")
-  t.is(peer("bfd-profile: nobody"), "peer peer1 referencing non existing bfd profile nobody")
+  t.is(peer("bfd-profile: absent"), "peer peer1 referencing non existing bfd profile absent")
   t.is(errorOf("peers: [{peer-asn: 2, peer-address: 10.0.0.1}]"), "parsing peer peer1 missing local ASN")
   t.is(errorOf("address-pools: [{name: aa, addresses: []}]"), "parsing address pool aa: pool has no prefixes defined")
   t.is(errorOf("address-pools: {a: 1}"), "address-pools must be a list")

@@ -30,7 +30,7 @@ test("the namespace comes from the files, unless the installation has another on
   t.regex(elsewhere.out, /must be created in metallb-system namespace\s+Use --troupe-namespace/)
 })
 
-test("a variable is a warning, a misspelled field beside it is an error, and plan asks for rendered files", async (t) => {
+test("a variable is a warning, a misspelled field beside it is an error, and plan requires rendered files", async (t) => {
   const files = directoryWith({
     "good.yaml": poolYaml(`addresses: [\${RANGE}], autoAssign: \${AUTO:=true}`),
     "typo.yaml": poolYaml(`addresses: ["\${RANGE}"], autoAsign: true`),

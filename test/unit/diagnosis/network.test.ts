@@ -164,7 +164,7 @@ function segment(
     readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
     readonly pods?: readonly ConnectionAttempt[]
     readonly localPods?: readonly ConnectionAttempt[]
-    readonly heard?: { readonly requests: number; readonly replies: number }
+    readonly received?: { readonly requests: number; readonly replies: number }
     readonly interfaces?: ObservationByProbe["interfaces"]
     readonly own?: ObservationByProbe["interfaces"]
     readonly returnPath?: ObservationByProbe["returnPath"]
@@ -179,7 +179,7 @@ function segment(
       endpoints: pods(changes.localPods ?? changes.pods ?? []),
     }),
   )
-  const { requests, replies } = changes.heard ?? { requests: 3, replies: 3 }
+  const { requests, replies } = changes.received ?? { requests: 3, replies: 3 }
   const probes = [one, two].map((node) => ({
     mac: macOf(node),
     interface: "eth0",
@@ -199,7 +199,7 @@ function segment(
 }
 
 const deaf = { byBroadcast: probeResult([]), byUnicast: probeResult([]) }
-const faults: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence, string]>> = {
+const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
@@ -207,12 +207,12 @@ const faults: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence,
   ],
   "ARP requests are lost": [
     "arp-requests-lost",
-    segment({ found: deaf, heard: { requests: 0, replies: 0 } }),
+    segment({ found: deaf, received: { requests: 0, replies: 0 } }),
     `does not answer at ${address}: the ARP requests to ${leader} are lost on the way`,
   ],
   "the leader does not reply": [
     "leader-does-not-reply",
-    segment({ found: deaf, heard: { requests: 3, replies: 0 } }),
+    segment({ found: deaf, received: { requests: 3, replies: 0 } }),
     `does not answer at ${address}: ${leader} gets the ARP requests and does not answer them`,
   ],
   "broadcasts are lost": [
@@ -291,7 +291,7 @@ const faults: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence,
   ],
 }
 
-for (const [name, [cause, network, line]] of Object.entries(faults))
+for (const [name, [cause, network, line]] of Object.entries(failures))
   test(name, (t) => {
     const found = verdictOf(layer2, network)
     t.is(found.line, `default/web ${line}`)
@@ -303,7 +303,7 @@ test("without access to BGP sessions, the Service's condition gives the speakers
   const message = `default/web does not answer at ${address}: the BGP session to tor (192.0.2.1)`
   const condition = { type: "troupe.dev/Reachable", status: "False", reason: "NoSession", message }
   const reported = { ...web, status: { ...getObjectAt(web, "status"), conditions: [condition] } }
-  const network = { kind: "skipped", reasons: "you may not forward ports" } as const
+  const network = { kind: "skipped", reason: "you may not forward ports" } as const
   const byBgp = verdictOf([...routed.filter((object) => object !== web), reported], network)
   t.like(byBgp, { state: "broken", cause: "bgp-session-down", line: message })
   // This condition is about BGP, not about ARP.
@@ -534,7 +534,7 @@ for (const [reason, cause, reasons] of speakerReports)
     }
     const found = verdictOf([...layer2.filter((object) => object !== web), { ...web, status }], {
       kind: "skipped",
-      reasons: "you may not forward ports",
+      reason: "you may not forward ports",
     })
     t.like(found, { state: "broken", cause, certainty: "probable", line: message })
     t.true(found.fix.length + found.candidates.length > 0)
@@ -542,7 +542,7 @@ for (const [reason, cause, reasons] of speakerReports)
 
 test("port 7946 is suspected only if gossip is cut, and a cut is mentioned for a Service that works", (t) => {
   const network = segment({ found: { byBroadcast: probeResult([reply(leader), reply(one)]) } })
-  const cut: DiagnosisInput = { ...knownOf(layer2), gossipCuts: [[one, leader]] }
+  const cut: DiagnosisInput = { ...knownOf(layer2), gossipPartitions: [[one, leader]] }
   t.is(verdictOf(layer2, network).certainty, "probable")
   t.notRegex(JSON.stringify(verdictOf(layer2, network)), /7946/)
   t.regex(JSON.stringify(diagnose({ ...cut, network }).candidates), /7946/)
@@ -592,7 +592,7 @@ const anySegment = fc
     ),
     ingress: anyAttempt,
     pods: fc.array(anyAttempt, { maxLength: 3 }),
-    heard: fc.record({ requests: fc.nat(1), replies: fc.nat(1) }),
+    received: fc.record({ requests: fc.nat(1), replies: fc.nat(1) }),
     interfaces: mostly(
       interfaces(),
       interfaces(eth0({ proxyArp: true })),

@@ -64,7 +64,7 @@ const session = (name: string, bgpStatus: string, lastError: string) => ({
 const routed = [...machines, segment, bgp, pods, web, peer("tor")]
 const down = (lastError: string) => [...routed, ...nodes.map((name) => session(name, "Active", lastError))]
 
-const faults: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObject[], string]>> = {
+const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObject[], string]>> = {
   "there is no pool": ["no-pools", [...machines, service("web")], "has no address: there is no IPAddressPool"],
   "pools that are not valid": [
     "pools-invalid",
@@ -345,7 +345,7 @@ const faults: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonObj
   ],
 }
 
-for (const [name, [cause, objects, line]] of Object.entries(faults))
+for (const [name, [cause, objects, line]] of Object.entries(failures))
   test(name, (t) => {
     const found = verdictOf(objects)
     t.is(found.line, `default/web ${line}`)

@@ -24,7 +24,7 @@ for (const [file, addresses] of Object.entries(expectedAddresses)) {
     const objects = parseAllDocuments(fs.readFileSync(`examples/${file}`, "utf8")).map(
       (document) => document.toJS() as JsonObject,
     )
-    const manifests = objects.map((object) => ({ file, object, lineOf: () => 1 }))
+    const manifests = objects.map((object) => ({ file, object, findLine: () => 1 }))
     t.deepEqual(planChanges(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors, [])
     for (const object of objects) t.is(await cluster.apply(object), undefined)
     cluster.startController()
