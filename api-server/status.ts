@@ -1,7 +1,6 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import type { StatusCause, JsonObject } from "./object.ts"
+import { type StatusCause, type JsonObject, formatValue } from "./object.ts"
 
 /**
  * An error that is returned to the client as a Status. Handlers throw it, and `http.ts` writes it. Any other exception is a bug.
@@ -146,7 +145,7 @@ export const requiredField = (field: string, detail = ""): StatusCause => ({
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
 export function formatErrorValue(value: unknown): string {
-  return typeof value === "string" || typeof value === "object" ? stringifyExactJson(value) : String(value)
+  return typeof value === "string" ? JSON.stringify(value) : formatValue(value)
 }
 
 export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({

@@ -148,10 +148,10 @@ test("metadata-only and YAML responses are served, and other formats are rejecte
   })
   t.is(list.body.kind, "PartialObjectMetadataList")
   t.is(list.body.items[0].data, undefined)
-  const one = await http.get(`${configMaps}/a`, {
+  const single = await http.get(`${configMaps}/a`, {
     accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1",
   })
-  t.is(one.body.kind, "PartialObjectMetadata")
+  t.is(single.body.kind, "PartialObjectMetadata")
   const yaml = await http.get(`${configMaps}/a`, { accept: "application/yaml" })
   t.regex(yaml.text, /data:\n {2}x: "?y"?\n/)
   t.is((await http.get(configMaps, { accept: "text/html" })).status, 406)

@@ -7,21 +7,21 @@ import { startEmbeddedApi } from "../../../api-server/index.ts"
 import { Client, configMap, configMaps, definition, server, service, services } from "./client.ts"
 
 async function directory(t: { teardown(end: () => Promise<void>): void }): Promise<string> {
-  const made = await mkdtemp(path.join(tmpdir(), "troupe-embedded-"))
-  t.teardown(() => rm(made, { recursive: true }))
-  return made
+  const created = await mkdtemp(path.join(tmpdir(), "troupe-embedded-"))
+  t.teardown(() => rm(created, { recursive: true }))
+  return created
 }
 
 test("objects, versions, CRDs, allocations and owners survive a restart", async (t) => {
   const persistTo = path.join(await directory(t), "state.json")
   const things = "/apis/example.org/v1/namespaces/default/things"
   const first = await startEmbeddedApi({ listen: [{}], definitions: [definition("things", "Thing", {})], persistTo })
-  const one = new Client(first.url)
-  const made = await one.post(services, service("web"))
-  const owner = await one.post(configMaps, configMap("owner"))
+  const client = new Client(first.url)
+  const created = await client.post(services, service("web"))
+  const owner = await client.post(configMaps, configMap("owner"))
   const { uid } = owner.body.metadata
   const ownerReferences = [{ apiVersion: "v1", kind: "ConfigMap", name: "owner", uid }]
-  await one.post(things, {
+  await client.post(things, {
     apiVersion: "example.org/v1",
     kind: "Thing",
     metadata: { name: "a", ownerReferences },
@@ -33,10 +33,10 @@ test("objects, versions, CRDs, allocations and owners survive a restart", async 
   const second = await startEmbeddedApi({ listen: [{}], definitions: [], persistTo })
   t.teardown(() => second.close())
   const two = new Client(second.url)
-  t.deepEqual((await two.get(`${services}/web`)).body, made.body)
+  t.deepEqual((await two.get(`${services}/web`)).body, created.body)
   t.is((await two.get(`${things}/a`)).status, 200)
   t.true(second.revision() >= revision)
-  const { clusterIP } = made.body.spec
+  const { clusterIP } = created.body.spec
   t.is((await two.post(services, service("other", { clusterIP }))).status, 422)
   const old = await two.watch(`${configMaps}?resourceVersion=${owner.body.metadata.resourceVersion}`)
   await old.untilEnd()

@@ -174,10 +174,10 @@ test("PreferDualStack on a single-stack cluster is single", async (t) => {
 
 test("cluster IPs and node ports are unique, and are released on delete", async (t) => {
   const { http } = await server(t, { serviceCidrs: ["10.96.0.0/29"], nodePorts: [30_000, 30_002] })
-  const made = []
-  for (const name of ["a", "b", "c"]) made.push((await http.post(services, service(name))).body.spec)
-  t.is(new Set(made.map((spec) => spec.clusterIP)).size, 3)
-  t.is(new Set(made.map((spec) => spec.ports[0].nodePort)).size, 3)
+  const created = []
+  for (const name of ["a", "b", "c"]) created.push((await http.post(services, service(name))).body.spec)
+  t.is(new Set(created.map((spec) => spec.clusterIP)).size, 3)
+  t.is(new Set(created.map((spec) => spec.ports[0].nodePort)).size, 3)
   const full = await http.post(services, service("d"))
   t.is(full.status, 422)
   t.regex(full.body.message, /range is full/)
@@ -189,7 +189,7 @@ test("cluster IPs and node ports are unique, and are released on delete", async 
   await http.delete(`${services}/b`)
   const again = await http.post(services, service("d"))
   t.is(again.status, 201, again.body.message)
-  t.is(again.body.spec.ports[0].nodePort, made[1]?.ports[0].nodePort ?? 0, "the only one left")
+  t.is(again.body.spec.ports[0].nodePort, created[1]?.ports[0].nodePort ?? 0, "the only one left")
 })
 
 test("an update that omits allocated values keeps them", async (t) => {

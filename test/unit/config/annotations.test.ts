@@ -1,4 +1,5 @@
 import test from "ava"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, ConfigurationFacts, SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
@@ -62,7 +63,7 @@ const readPeer = (
   passwordSecrets: readonly SecretFacts[] | undefined = [secret("k", "geheim")],
 ) => {
   const peers = [{ ...peerNamed("p", { ...peerSpec, ...spec }), annotations }]
-  return compileConfiguration({ ...nothing, peers, ...(passwordSecrets !== undefined && { passwordSecrets }) })
+  return compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets }))
 }
 
 for (const [annotations, want] of [

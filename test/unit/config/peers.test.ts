@@ -1,4 +1,5 @@
 import test from "ava"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createSecretReader } from "../../../kubernetes/client/facts/secret.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, SecretFacts } from "../../../config/facts.ts"
@@ -11,7 +12,7 @@ const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, h
 
 function read(spec: Partial<BGPPeerSpec>, secrets?: readonly SecretFacts[]): Peer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
-  const result = compileConfiguration({ ...nothing, peers, ...(secrets !== undefined && { passwordSecrets: secrets }) })
+  const result = compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets: secrets }))
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value.peers[0]
 }

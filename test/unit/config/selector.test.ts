@@ -1,10 +1,12 @@
 import test from "ava"
 import { formatDuration, parseDurationMs } from "../../../common/duration.ts"
+import { omitUndefined } from "../../../common/omit-undefined.ts"
+import type { LabelSelector } from "../../../config/facts.ts"
 import { quoteGoString } from "../../../config/go-text.ts"
 import { canonicalizeSelector, matchesSelector, validateSelector } from "../../../config/selector.ts"
 
-const expression = (operator: string, values?: string[]) => ({
-  matchExpressions: [{ key: "k", operator, ...(values && { values }) }],
+const expression = (operator: string, values?: string[]): LabelSelector => ({
+  matchExpressions: [omitUndefined({ key: "k", operator, values })],
 })
 
 for (const [name, selector, with1, with2, without] of [

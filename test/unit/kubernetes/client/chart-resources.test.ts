@@ -26,7 +26,7 @@ async function start(t: ExecutionContext) {
     pools: () =>
       objects
         .list(apiVersion, "IPAddressPool")
-        .map((one) => `${one.metadata.name} ${asStringArray(getObjectAt(one, "spec")["addresses"]).join()}`),
+        .map((object) => `${object.metadata.name} ${asStringArray(getObjectAt(object, "spec")["addresses"]).join()}`),
     /** Writes the Secret, and returns the message of the resulting Event. */
     apply: async (items: unknown): Promise<string> => {
       for (const { metadata } of objects.list("v1", "Event")) objects.delete("v1", "Event", metadata.name ?? "", ours)

@@ -27,14 +27,14 @@ function setUp() {
     after(delayMs, run) {
       const timer = { atMs: nowMs + delayMs, run }
       timers.push(timer)
-      return () => void (timers = timers.filter((one) => one !== timer))
+      return () => void (timers = timers.filter((entry) => entry !== timer))
     },
     random: () => 0.5,
   }
   const recorded: NodeEvent[] = []
-  const it = createEventAggregator(time, (one) => recorded.push(one))
+  const aggregator = createEventAggregator(time, (entry) => recorded.push(entry))
   return {
-    it,
+    aggregator,
     recorded,
     pass: (ms: number) => {
       nowMs += ms
@@ -43,7 +43,8 @@ function setUp() {
       for (const { run } of due) run()
     },
     alone: (count: number, more: Partial<ServiceEvent> = {}, from = 0) =>
-      Array.from({ length: count }, (_, i) => it.shouldRecordSeparately(event(from + i, more))).filter(Boolean).length,
+      Array.from({ length: count }, (_, i) => aggregator.shouldRecordSeparately(event(from + i, more))).filter(Boolean)
+        .length,
   }
 }
 
@@ -71,18 +72,18 @@ test("of a thousand Events, a hundred are recorded individually and the rest in 
 })
 
 test("kinds have separate limits, and Events without a node are never aggregated", (t) => {
-  const { it, alone } = setUp()
+  const { aggregator, alone } = setUp()
   t.is(alone(150), 100)
   t.is(alone(150, { reason: "takenOver" }), 100)
   t.is(alone(150, { summaryNode: "bravo" }), 100)
   const { summaryNode: _, ...single } = event(1)
-  t.true(Array.from({ length: 500 }, () => it.shouldRecordSeparately(single)).every(Boolean))
+  t.true(Array.from({ length: 500 }, () => aggregator.shouldRecordSeparately(single)).every(Boolean))
 })
 
 test("a stopped aggregator records nothing", (t) => {
-  const { it, alone, recorded, pass } = setUp()
+  const { aggregator, alone, recorded, pass } = setUp()
   alone(200)
-  it.stop()
+  aggregator.stop()
   pass(5000)
   t.deepEqual(recorded, [])
 })

@@ -28,10 +28,10 @@ export class LeaseSimulation {
   }
 
   at(delayMs: number, run: () => void): () => void {
-    const one = { atMs: this.nowMs + Math.max(delayMs, 0), order: this.#order++, run }
-    this.#queue.push(one)
+    const task = { atMs: this.nowMs + Math.max(delayMs, 0), order: this.#order++, run }
+    this.#queue.push(task)
     return () => {
-      one.run = () => {}
+      task.run = () => {}
     }
   }
 
@@ -39,17 +39,17 @@ export class LeaseSimulation {
   async runUntil(endMs: number, between: () => void, holds: () => boolean = () => false): Promise<void> {
     for (;;) {
       await new Promise((resolve) => setImmediate(resolve))
-      const next = this.#queue.reduce<number | undefined>((best, one, i) => {
+      const next = this.#queue.reduce<number | undefined>((best, task, i) => {
         const than = best === undefined ? undefined : this.#queue[best]
-        return than && (than.atMs < one.atMs || (than.atMs === one.atMs && than.order < one.order)) ? best : i
+        return than && (than.atMs < task.atMs || (than.atMs === task.atMs && than.order < task.order)) ? best : i
       }, undefined)
-      const one = next === undefined ? undefined : this.#queue[next]
-      if (one === undefined || one.atMs > this.nowMs) between()
+      const task = next === undefined ? undefined : this.#queue[next]
+      if (task === undefined || task.atMs > this.nowMs) between()
       if (holds()) return
-      if (one === undefined || one.atMs > endMs) break
+      if (task === undefined || task.atMs > endMs) break
       this.#queue.splice(next ?? 0, 1)
-      this.nowMs = one.atMs
-      one.run()
+      this.nowMs = task.atMs
+      task.run()
     }
     this.nowMs = endMs
   }

@@ -26,18 +26,18 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
   const machine = simulation.machine()
   const log = memoryLog()
   const options = { ...lease, identity: id }
-  const made = startLeaderElection(
+  const result = startLeaderElection(
     machine.cluster,
     options,
     {
       started(term) {
-        one.atWork = true
-        one.terms.push(term)
+        candidate.atWork = true
+        candidate.terms.push(term)
       },
       stopped(reason) {
-        one.reasons.push(reason)
+        candidate.reasons.push(reason)
         const over = () => {
-          one.atWork = false
+          candidate.atWork = false
         }
         if (drainMs === 0 || reason !== "stopped") return over()
         return new Promise<void>((resolve) => machine.after(drainMs, resolve)).then(over)
@@ -46,17 +46,17 @@ function candidate(simulation: LeaseSimulation, id: string, drainMs = 0): Candid
     log,
     machine,
   )
-  if (!made.ok) throw new Error(made.error)
-  const one: Candidate = {
+  if (!result.ok) throw new Error(result.error)
+  const candidate: Candidate = {
     id,
     machine,
-    election: made.value,
+    election: result.value,
     atWork: false,
     crashed: false,
     terms: [],
     reasons: [],
   }
-  return one
+  return candidate
 }
 
 const leaders = (all: readonly Candidate[]) =>
@@ -79,12 +79,12 @@ test("there are never two leaders despite failures, and there is one after they 
       let hasFaults = true
       const injectFault = () => {
         if (!hasFaults) return
-        const one = any()
+        const candidate = any()
         const what = simulation.random()
-        if (one === undefined) return
-        if (what < 0.3) one.machine.pauseFor(40_000 * simulation.random() ** 2)
-        else if (what < 0.6) one.machine.cutOffUntilMs = simulation.nowMs + 30_000 * simulation.random()
-        else if (what < 0.8) one.machine.jump()
+        if (candidate === undefined) return
+        if (what < 0.3) candidate.machine.pauseFor(40_000 * simulation.random() ** 2)
+        else if (what < 0.6) candidate.machine.cutOffUntilMs = simulation.nowMs + 30_000 * simulation.random()
+        else if (what < 0.8) candidate.machine.jump()
         // Switch between few faults and many.
         else simulation.faultRate = simulation.random() < 0.5 ? 0.05 : 1.5 * simulation.random()
         simulation.at(8_000 * simulation.random(), injectFault)
@@ -137,7 +137,7 @@ test("a crashed leader is replaced after the lease expires, and one that stops g
   let stopped = false
   void second?.election.stop().then(() => (stopped = true))
   t.false(second?.election.isLeader())
-  await simulation.runUntil(120_000, check, () => working(all).some((one) => one !== second))
+  await simulation.runUntil(120_000, check, () => working(all).some((candidate) => candidate !== second))
   t.true(stopped)
   t.true(simulation.nowMs - stoppedMs < 5_500, `${simulation.nowMs - stoppedMs} ms`)
   t.deepEqual(second?.reasons, ["stopped"])
@@ -257,14 +257,14 @@ test("invalid options are rejected with a message", (t) => {
   const simulation = new LeaseSimulation(1)
   const errorOf = (more: Partial<ElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
-    const made = startLeaderElection(
+    const result = startLeaderElection(
       simulation.machine().cluster,
       options,
       { started() {}, stopped() {} },
       memoryLog(),
       simulation.machine(),
     )
-    return made.ok ? undefined : made.error
+    return result.ok ? undefined : result.error
   }
   t.is(errorOf({ identity: "" }), "leader election: the identity is empty")
   t.is(errorOf({ name: "" }), "leader election: the Lease needs a namespace and a name")
@@ -276,7 +276,7 @@ test("invalid options are rejected with a message", (t) => {
 test("of two clients of the embedded API server, one leads and hands over", async (t) => {
   const { server, log, client } = await embeddedCluster(t)
   const at = new Map<string, number>()
-  const one = async (identity: string) => {
+  const candidate = async (identity: string) => {
     const { cluster } = await client()
     const on = { started: (term: number) => void at.set(identity, term), stopped: () => void at.delete(identity) }
     const election = startLeaderElection(cluster, { ...lease, identity, retryPeriodMs: 200 }, on, log)
@@ -284,9 +284,9 @@ test("of two clients of the embedded API server, one leads and hands over", asyn
     t.teardown(() => election.value.stop())
     return election.value
   }
-  const a = await one("a")
+  const a = await candidate("a")
   await until(() => at.has("a"), "the first leads")
-  const b = await one("b")
+  const b = await candidate("b")
   await until(() => b.getHolder() === "a", "the second knows")
   t.true(a.isLeader())
   await a.stop()

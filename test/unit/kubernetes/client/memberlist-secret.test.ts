@@ -25,8 +25,8 @@ test("the Secret is created once, owned by the Deployment and never changed, eve
     ensureMemberlistSecret(cluster, wanted, time),
     ensureMemberlistSecret(cluster, wanted, time),
   ])
-  t.true(both.every((one) => one.ok))
-  t.is(both.filter((one) => one.ok && one.value === "created").length, 1)
+  t.true(both.every((result) => result.ok))
+  t.is(both.filter((result) => result.ok && result.value === "created").length, 1)
   const found = () => server.objects.get("v1", "Secret", "memberlist", ours)
   const key = () => Buffer.from(asString(getObjectAt(found(), "data")["secretkey"]), "base64").toString()
   t.regex(key(), /^[A-Za-z0-9+/]{22}$/)
@@ -62,8 +62,8 @@ test("the Secret is created despite failures, and a missing Deployment or permis
   server.chaos.errorRate = 0.33
   let failures = 0
   for (let i = 0; i < 10; i++) {
-    const made = await ensureMemberlistSecret(cluster, { ...wanted, name: `m${i}` }, time)
-    if (!made.ok) failures++
+    const result = await ensureMemberlistSecret(cluster, { ...wanted, name: `m${i}` }, time)
+    if (!result.ok) failures++
     else t.truthy(server.objects.get("v1", "Secret", `m${i}`, ours))
   }
   // With six attempts each, one in 800 fails permanently.

@@ -15,18 +15,19 @@ const desired = (services: Record<string, readonly [string, ServiceCondition]>):
 })
 
 async function withService(t: Parameters<typeof embeddedCluster>[0]) {
-  const it = await embeddedCluster(t)
-  const make = () =>
-    it.server.objects.create({
+  const fixture = await embeddedCluster(t)
+  const createService = () =>
+    fixture.server.objects.create({
       apiVersion: "v1",
       kind: "Service",
       metadata: { name: "web", namespace: "default" },
       spec: { type: "LoadBalancer", ports: [{ port: 80 }] },
     })
-  const made = make()
-  const find = () => it.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
+  const created = createService()
+  const find = () =>
+    fixture.server.objects.list("v1", "Service", "default").find(({ metadata }) => metadata.name === "web")
   const conditions = (): readonly JsonObject[] => asArray(getObjectAt(find(), "status")["conditions"]).filter(isObject)
-  const { api } = await it.client()
+  const { api } = await fixture.client()
   const seen: { facts?: ServiceFacts | undefined } = {}
   await new Promise<void>((resolve) =>
     api.watch(
@@ -39,7 +40,15 @@ async function withService(t: Parameters<typeof embeddedCluster>[0]) {
       },
     ),
   )
-  return { ...it, api, uid: made.metadata.uid ?? "", make, find, conditions, facts: () => seen.facts }
+  return {
+    ...fixture,
+    api,
+    uid: created.metadata.uid ?? "",
+    make: createService,
+    find,
+    conditions,
+    facts: () => seen.facts,
+  }
 }
 
 test("conditions are set and changed without affecting addresses or concurrent foreign conditions", async (t) => {
@@ -62,14 +71,14 @@ test("conditions are set and changed without affecting addresses or concurrent f
   await until(() => facts()?.conditions?.[type] !== undefined, "the condition")
   t.deepEqual(facts()?.conditions, { "troupe.dev/AddressAssigned": assigned, [type]: split })
   t.deepEqual(facts()?.ingress, [{ ip: "192.0.2.10" }])
-  const since = conditions().find((each) => each["type"] === type)?.["lastTransitionTime"]
+  const since = conditions().find((condition) => condition["type"] === type)?.["lastTransitionTime"]
   t.regex(String(since), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/)
 
   // A changed message is not a transition, and the controller's own write keeps the condition.
   const moved: ServiceCondition = { ...split, message: "two others have it" }
   api.setDesiredServiceConditions(desired({ "default/web": [uid, moved] }))
   await until(() => facts()?.conditions?.[type]?.message === moved.message, "the changed message")
-  t.is(conditions().find((each) => each["type"] === type)?.["lastTransitionTime"], since)
+  t.is(conditions().find((condition) => condition["type"] === type)?.["lastTransitionTime"], since)
   const kept: ServiceCondition = { ...assigned, reason: "KeptAddress" }
   t.is((await controller(["192.0.2.10"], kept)).kind, "written")
   api.setDesiredServiceConditions(desired({ "default/web": [uid, healed] }))
@@ -87,14 +96,14 @@ test("conditions are set and changed without affecting addresses or concurrent f
 })
 
 test("a deleted or recreated Service is not written", async (t) => {
-  const { api, uid, server, make, conditions, facts } = await withService(t)
+  const { api, uid, server, make: createService, conditions, facts } = await withService(t)
   await until(() => facts() !== undefined, "the Service")
   server.objects.delete("v1", "Service", "web", "default")
-  make()
+  createService()
   await until(() => facts()?.uid !== uid && facts() !== undefined, "the new one")
   api.setDesiredServiceConditions(desired({ "default/web": [uid, split], "default/none": ["uid-none", split] }))
   const counts = () => api.writeCounts()["services/status"]
   await until(() => counts().rounds >= 2 && counts().active === 0, "a reconcile")
   t.like(counts(), { writes: 0, retries: 0, delayed: 0 })
-  t.false(conditions().some((each) => each["type"] === type))
+  t.false(conditions().some((condition) => condition["type"] === type))
 })

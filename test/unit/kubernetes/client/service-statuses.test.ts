@@ -17,7 +17,9 @@ const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(serv
 
 function describe(object: KubeObject): string {
   const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
-  const list = asArray(peers ?? interfaces).map((one) => (typeof one === "string" ? one : getObjectAt(one)["name"]))
+  const list = asArray(peers ?? interfaces).map((entry) =>
+    typeof entry === "string" ? entry : getObjectAt(entry)["name"],
+  )
   return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`
 }
 const show = (server: EmbeddedApi, kind?: string) => summarize(server, kind).join("; ")
@@ -59,28 +61,28 @@ test("layer 2: one object has labels, owner and a sorted status, is updated in p
 
 test("layer 2: only the new announcer deletes the previous announcer's object", async (t) => {
   const { server, client } = await embeddedCluster(t)
-  const [one, two] = [(await client()).api, (await client()).api]
-  one.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
+  const [entry, two] = [(await client()).api, (await client()).api]
+  entry.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [], "shop/db": [] }))
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-1 ", "the first holder")
   two.setDesiredServiceStatuses(desired("layer2", "node-2", {}))
   two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
-  one.clearDesiredState()
+  entry.clearDesiredState()
   await until(() => summarize(server).includes("shop/web@node-2 "), "the second holder")
   await until(() => show(server) === "shop/db@node-1 ; shop/web@node-2 ", "the first one's leftover gone")
-  one.setDesiredServiceStatuses(desired("layer2", "node-1", {}))
+  entry.setDesiredServiceStatuses(desired("layer2", "node-1", {}))
   await until(() => show(server) === "shop/web@node-2 ", "own leftovers removed, the other's kept")
   t.pass()
 })
 
 test("BGP: each node writes its own object, and none without peers", async (t) => {
   const { server, client } = await embeddedCluster(t)
-  const [one, two] = [(await client()).api, (await client()).api]
+  const [entry, two] = [(await client()).api, (await client()).api]
   const show = () => summarize(server, "ServiceBGPStatus").join("; ")
-  one.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
+  entry.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": ["tor-b", "tor-a"] }))
   two.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor-a"], "shop/db": [] }))
   await until(() => show() === "shop/web@node-1 tor-a,tor-b; shop/web@node-2 tor-a", "both nodes")
   t.regex(custom(server, "ServiceBGPStatus")[0]?.metadata.name ?? "", /^bgp-/)
-  one.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
+  entry.setDesiredServiceStatuses(desired("bgp", "node-1", { "shop/web": [] }))
   await until(() => show() === "shop/web@node-2 tor-a", "the first one's gone")
   t.pass()
 })
@@ -193,11 +195,11 @@ test("200 Services converge despite failed requests, broken watches and foreign 
 
 test("two nodes that both consider themselves the announcer do not flood the API server", async (t) => {
   const { server, client } = await embeddedCluster(t)
-  const [one, two] = [(await client()).api, (await client()).api]
-  one.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
+  const [entry, two] = [(await client()).api, (await client()).api]
+  entry.setDesiredServiceStatuses(desired("layer2", "node-1", { "shop/web": [] }))
   two.setDesiredServiceStatuses(desired("layer2", "node-2", { "shop/web": [] }))
-  const writes = () => one.writeCounts().servicel2statuses.writes + two.writeCounts().servicel2statuses.writes
-  await until(() => one.writeCounts().servicel2statuses.writes >= 12, "a dispute")
+  const writes = () => entry.writeCounts().servicel2statuses.writes + two.writeCounts().servicel2statuses.writes
+  await until(() => entry.writeCounts().servicel2statuses.writes >= 12, "a dispute")
   // Without backoff there would be hundreds of writes a second. The delays here are a twentieth of the real ones.
   const before = writes()
   await new Promise((resolve) => setTimeout(resolve, 1000))

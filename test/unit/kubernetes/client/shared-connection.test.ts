@@ -3,6 +3,7 @@ import test from "ava"
 import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
+import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
@@ -25,7 +26,7 @@ const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
 })
 const list = (cluster: Cluster, signal?: AbortSignal) =>
-  cluster.request({ verb: "list", path: "/api/v1/services", resource: "services", ...(signal && { signal }) })
+  cluster.request(omitUndefined({ verb: "list", path: "/api/v1/services", resource: "services", signal }))
 
 const watch = (cluster: Cluster) =>
   cluster.open({ verb: "watch", path: "/api/v1/services", resource: "services", query: { watch: true } })
@@ -135,7 +136,7 @@ async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
   })
   server.listen(0, "127.0.0.1")
   await once(server, "listening")
-  const each = (act: (socket: Socket) => void) => {
+  const forEachSocket = (act: (socket: Socket) => void) => {
     for (const socket of sockets) act(socket)
     sockets.clear()
   }
@@ -149,8 +150,8 @@ async function gateBefore(api: FakeApi, deadBackends = 0): Promise<Gate> {
     },
     pause: () => sockets.forEach((socket) => socket.pause()),
     resume: () => sockets.forEach((socket) => socket.resume()),
-    silence: () => each((socket) => void socket.unpipe().pause()),
-    end: () => each((socket) => void socket.end()),
+    silence: () => forEachSocket((socket) => void socket.unpipe().pause()),
+    end: () => forEachSocket((socket) => void socket.end()),
     close: () => void server.close(),
   }
 }

@@ -220,7 +220,7 @@ test("schemas and CEL rules accept and reject the right objects", async (t) => {
     }
     t.is(answer.status, 422, what)
     const [field, text] = refused
-    const cause = answer.body.details?.causes?.find((one) => one.field === field)
+    const cause = answer.body.details?.causes?.find((candidate) => candidate.field === field)
     t.regex(cause?.message ?? "", text, `${what}: ${answer.body.message}`)
   }
 })
