@@ -65,7 +65,7 @@ export type SpeakerMessage =
   /** Replaces the gossip keys during a key rotation. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
   /** Starts or ends a drain. The drain survives restarts of the children. */
-  | { readonly kind: "drain"; readonly drained: boolean }
+  | { readonly kind: "drain"; readonly isDrained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
   /** Probes a Service from this node. */
   | ProbeCommand
@@ -144,10 +144,13 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
   start(config, context) {
     const { threads, nodeName, api, loadBalancerClass, ignoreExcludeLoadBalancer } = config
-    const started = (thread: "gossip" | "layer2" | "witness") => (): Message => ({ kind: "thread-started", thread })
+    const notifyStarted = (thread: "gossip" | "layer2" | "witness") => (): Message => ({
+      kind: "thread-started",
+      thread,
+    })
     const gossip =
-      threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, started: started("gossip") })
-    const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, started: started("layer2") })
+      threads.gossip && context.spawnThread({ id: "cluster", entry: threads.gossip, started: notifyStarted("gossip") })
+    const layer2 = context.spawnThread({ id: "layer2", entry: threads.layer2, started: notifyStarted("layer2") })
     const bgp = createActorRef<BgpCommand>(`${context.self.path}/bgp`)
     const bfd = createActorRef<BfdCommand>(`${context.self.path}/bfd`)
     const witness =
@@ -156,7 +159,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         id: "witness",
         actor: witnessActor,
         config: { nodeName, store: config.witness.store },
-        started: started("witness"),
+        started: notifyStarted("witness"),
       })
     const nodeWatch =
       gossip &&
@@ -257,7 +260,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         context.send(state.peers, message)
         return state
       case "announcer-started":
-        if (state.isDrained) context.send(state.announcer, { kind: "drain", drained: true })
+        if (state.isDrained) context.send(state.announcer, { kind: "drain", isDrained: true })
         if (state.lastValid !== undefined) {
           context.send(state.announcer, { kind: "last-valid", snapshot: state.lastValid })
         }
@@ -280,7 +283,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         return state
       case "drain":
         context.send(state.announcer, message)
-        return { ...state, isDrained: message.drained }
+        return { ...state, isDrained: message.isDrained }
       case "drain-status":
       case "status":
       case "metrics":

@@ -230,7 +230,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
       socketHandlers: [
         createDrainHandler({
           status: queryDrainStatus,
-          drain: (drained) => system.send(speaker, { kind: "drain", drained }),
+          drain: (isDrained) => system.send(speaker, { kind: "drain", isDrained }),
         }),
       ],
       async beforeStop() {

@@ -233,14 +233,14 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
-      if (message.drained === drain.isDrained) return
-      context.log.info(message.drained ? "draining: this node hands over its addresses" : "drain ended", {
-        event: message.drained ? "drain" : "undrain",
+      if (message.isDrained === drain.isDrained) return
+      context.log.info(message.isDrained ? "draining: this node hands over its addresses" : "drain ended", {
+        event: message.isDrained ? "drain" : "undrain",
         node: config.nodeName,
       })
       state.drain = {
         ...drain,
-        isDrained: message.drained,
+        isDrained: message.isDrained,
         waitingFor: listServicesToDecide(facts.records, canDecide(state)),
       }
       return
@@ -321,7 +321,7 @@ function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>
   if (joined === undefined && !canDecide(state)) return
   state.members = { ...members, joined: speakerAddresses }
   context.send(config.gossip, { kind: "peers", addresses: speakerAddresses })
-  if (membership.received !== undefined && !membership.settled) scheduleAcceptMembers(state, context)
+  if (membership.received !== undefined && !membership.isSettled) scheduleAcceptMembers(state, context)
 }
 
 /**
@@ -354,7 +354,7 @@ function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<Ann
 function onMembership(state: AnnouncerState, membership: GossipMembership, context: Context<AnnouncerMessage>): void {
   const { members, facts, config } = state
   state.members = withMembership(members, membership, facts.nodes, config.nodeName)
-  if (membership.settled) context.timers.cancel("settle")
+  if (membership.isSettled) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
 }

@@ -31,7 +31,7 @@ export interface SpeakerConfiguration {
   readonly meter: WorkQueueMeter
 }
 
-export const createSpeakerConfiguration = (nowMs: () => number): SpeakerConfiguration => ({
+export const createSpeakerConfiguration = (getNowMs: () => number): SpeakerConfiguration => ({
   facts: undefined,
   peerNames: new Set(),
   snapshot: undefined,
@@ -40,7 +40,7 @@ export const createSpeakerConfiguration = (nowMs: () => number): SpeakerConfigur
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
-  meter: createWorkQueueMeter(nowMs),
+  meter: createWorkQueueMeter(getNowMs),
 })
 
 /** Whether the newest custom resources become active on this node. */

@@ -116,7 +116,7 @@ function buildSpreadEntry(
   }
   return {
     ip: context.ips[0],
-    fit: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
+    allowed: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
     candidates: selectPreferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
   }
 }

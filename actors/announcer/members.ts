@@ -29,10 +29,11 @@ export interface GossipMembership {
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest list from gossip, accepted or not. Undefined if gossip has not reported since it started. */
   readonly received?: readonly Member[]
-  readonly settled: boolean
+  /** True once the start-up wait is over. */
+  readonly isSettled: boolean
 }
 
-export const initialMembership: GossipMembership = { speakers: "unknown", settled: false }
+export const initialMembership: GossipMembership = { speakers: "unknown", isSettled: false }
 
 export const initialMembers: KnownMembers = {
   speakerAddresses: undefined,
@@ -43,7 +44,7 @@ export const initialMembers: KnownMembers = {
 }
 
 /** Restarts the start-up wait after a restart of the gossip thread. */
-export const restartMembership = ({ speakers }: GossipMembership): GossipMembership => ({ speakers, settled: false })
+export const restartMembership = ({ speakers }: GossipMembership): GossipMembership => ({ speakers, isSettled: false })
 
 /**
  * Stores a member list, and accepts it if it is complete or the start-up wait is over. `speakerAddresses` is undefined
@@ -54,15 +55,15 @@ export function receiveMembers(
   received: readonly Member[],
   speakerAddresses: readonly string[] | undefined,
 ): GossipMembership {
-  if (!membership.settled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
+  if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
   return acceptMembers({ ...membership, received })
 }
 
 /** Ends the start-up wait and uses the current member list. */
 export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
-  if (received === undefined) return { speakers, settled: false }
-  return { speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)), received, settled: true }
+  if (received === undefined) return { speakers, isSettled: false }
+  return { speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)), received, isSettled: true }
 }
 
 /**
@@ -145,9 +146,9 @@ export function withMembership(
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
 ): KnownMembers {
-  const { received, settled } = membership
+  const { received, isSettled } = membership
   const { byName, speakerAddresses } = members
-  if (received === undefined || !settled) return { ...members, membership }
+  if (received === undefined || !isSettled) return { ...members, membership }
   const next = new Map<string, Member>()
   const names = new Set(received.map(({ name }) => name))
   for (const [name, member] of byName) {

@@ -38,7 +38,7 @@ export type AnnouncerCommand =
    */
   | { readonly kind: "restore"; readonly saved: SavedDesiredState<Layer2TableHeader, Ip, Layer2Address> | undefined }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
-  | { readonly kind: "drain"; readonly drained: boolean }
+  | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
   /** Hands all addresses over before a shutdown. The BGP thread closes its sessions separately. */
@@ -135,6 +135,7 @@ interface GossipStatus {
   readonly omitted?: { readonly members: number; readonly alive: number }
   /** The live speakers that elections count. */
   readonly speakers: readonly string[]
+  /** True once the speaker has stopped waiting for a complete member list after its start. */
   readonly settled: boolean
 }
 

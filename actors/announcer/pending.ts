@@ -32,7 +32,7 @@ export interface PendingDecisions {
   readonly deciding: WorkQueueMeter
 }
 
-export const createPendingDecisions = (nowMs: () => number): PendingDecisions => ({
+export const createPendingDecisions = (getNowMs: () => number): PendingDecisions => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),
@@ -43,5 +43,5 @@ export const createPendingDecisions = (nowMs: () => number): PendingDecisions =>
   isDirty: false,
   isFlushScheduled: false,
   reportDeadlineMs: undefined,
-  deciding: createWorkQueueMeter(nowMs),
+  deciding: createWorkQueueMeter(getNowMs),
 })

@@ -44,7 +44,7 @@ export function collectNetworkState(
 ): Layer2NetworkState {
   const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
   return omitUndefined({
-    kind: "neighbours",
+    kind: "network-state",
     liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),
     yielded: report?.liveness?.yielded ?? [],
     silentLeaders: new Map(Object.entries(report?.liveness?.silentLeaders ?? {})),

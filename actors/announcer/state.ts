@@ -45,11 +45,11 @@ export function createAnnouncerState(
   config: AnnouncerConfig,
   { self, environment: { clock } }: Context<AnnouncerMessage>,
 ): AnnouncerState {
-  const nowMs = () => clock.monotonicMs()
+  const getNowMs = () => clock.monotonicMs()
   return {
     config,
     facts: createAnnouncerFacts(),
-    configuration: createSpeakerConfiguration(nowMs),
+    configuration: createSpeakerConfiguration(getNowMs),
     members: initialMembers,
     layer2: createLayer2TableState(new DesiredState(self, "table")),
     sticky: initialStickyClaims,
@@ -57,7 +57,7 @@ export function createAnnouncerState(
     drain: createDrainState(),
     view: undefined,
     spreadPolicy: initialSpreadState,
-    pending: createPendingDecisions(nowMs),
+    pending: createPendingDecisions(getNowMs),
     routes: new DesiredState(self, "routes"),
     services: new DesiredState(self, "services"),
     networkState: undefined,

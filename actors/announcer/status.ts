@@ -112,10 +112,11 @@ function buildWitnessStatus({ config, witness }: AnnouncerState): WitnessStatus 
 }
 
 function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["gossip"] {
-  const { received, speakers, settled } = members.membership
+  const { received, speakers, isSettled } = members.membership
   if (config.gossip === undefined) return "off"
   if (received === undefined && speakers === "unknown") return "unknown"
-  const status = { members: received ?? [], speakers: speakers === "unknown" ? [] : [...speakers].sort(), settled }
+  const names = speakers === "unknown" ? [] : [...speakers].sort()
+  const status = { members: received ?? [], speakers: names, settled: isSettled }
   if (status.members.length <= maxListedMembers) return status
   const urgency = ["dead", "suspect", "alive", "left"]
   const listed = status.members.toSorted((a, b) => urgency.indexOf(a.state) - urgency.indexOf(b.state))

@@ -47,7 +47,7 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
 
 /** The state of gossip, layer 2 and the witness, from which the `reports` actor derives the problems of Services. */
 export interface Layer2NetworkState {
-  readonly kind: "neighbours"
+  readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
   /** The addresses that this node leads according to gossip, but leaves to another host. */

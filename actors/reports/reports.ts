@@ -44,7 +44,7 @@ interface ReportsState {
 }
 
 const initialNetworkState: Layer2NetworkState = {
-  kind: "neighbours",
+  kind: "network-state",
   liveMembers: new Set(),
   yielded: [],
   silentLeaders: new Map(),
@@ -109,7 +109,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
         return writeStatuses({ ...state, writeByMs: undefined })
       case "layer2-event":
         return onLayer2Event(state, message, context)
-      case "neighbours":
+      case "network-state":
         return onNetworkState(state, message, context)
       case "check":
         return checkFindings(state, context)

@@ -31,6 +31,6 @@ export interface AddressCandidate extends Reservation {
  * its own retained address, then free ones, then those retained for other Services, oldest first.
  */
 export function compareCandidates(key: ServiceKey, a: Reservation, b: Reservation): number {
-  const rank = ({ retention }: Reservation) => (retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1))
-  return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || rank(a) - rank(b)
+  const getRank = ({ retention }: Reservation) => (retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1))
+  return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)
 }

@@ -5,7 +5,7 @@ import { computeElectionDigest } from "./election.ts"
 export interface SpreadPolicyAddress {
   readonly ip: Ip
   /** The nodes that the configuration allows, alive or not, sorted by name. */
-  readonly fit: readonly string[]
+  readonly allowed: readonly string[]
   /** The nodes that are candidates now. */
   readonly candidates: readonly string[]
 }
@@ -34,7 +34,7 @@ type Loads = Map<string, number>
  */
 export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): SpreadAssignment {
   const places = new Map<Ip, string>()
-  layOut(entries, ({ fit }) => fit, new Map(), places)
+  layOut(entries, ({ allowed }) => allowed, new Map(), places)
 
   const holders = new Map<Ip, string>()
   const loads: Loads = new Map()

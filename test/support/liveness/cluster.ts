@@ -182,7 +182,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     return rest && { ...rest, services: [...answer.value.services, ...rest.services] }
   }
   const drain = (host: string, drained: boolean): void =>
-    systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", drained })
+    systems.get(host)?.send(createActorRef<SpeakerMessage>("/speaker"), { kind: "drain", isDrained: drained })
   const drainStatus = async (host: string): Promise<DrainStatus> => {
     const make = (replyTo: ActorRef<DrainStatus>): SpeakerMessage => ({ kind: "drain-status", replyTo })
     const pending = systems.get(host)?.ask(createActorRef<SpeakerMessage>("/speaker"), make, 1000)

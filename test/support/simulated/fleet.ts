@@ -89,7 +89,7 @@ export class Fleet {
     }
     const able = [...this.hosts].sort()
     const { orders } = distributeAddresses(
-      policy === "spread" ? addresses.map((address) => ({ ip: address, fit: able, candidates: able })) : [],
+      policy === "spread" ? addresses.map((address) => ({ ip: address, allowed: able, candidates: able })) : [],
     )
     for (const address of addresses) {
       this.#requests.set(address, buildRequest(address))

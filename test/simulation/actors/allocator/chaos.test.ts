@@ -130,7 +130,7 @@ for (let seed = 1; seed <= SEEDS; seed++)
         counted.reduce((n, { inUse }) => n + inUse, 0n),
         BigInt(addressesIn(api).size),
       )
-      t.deepEqual(duplicates, [], "an address was given twice")
+      t.deepEqual(duplicates, [], "an address was assigned twice")
       // A dual-stack Service may get its second address later, but no Service loses one.
       for (const [key, all] of statuses)
         for (const [i, now] of all.entries()) t.true(now.startsWith(all[i - 1] ?? ""), `${key}: ${all.join(" → ")}`)

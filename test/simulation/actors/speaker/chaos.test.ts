@@ -100,10 +100,10 @@ class Model {
   }
 }
 
-async function perform(it: Speaker, model: Model, action: Action): Promise<void> {
+async function perform(speaker: Speaker, model: Model, action: Action): Promise<void> {
   switch (action.kind) {
     case "kill":
-      return void (await it.system.kill(action.path))
+      return void (await speaker.system.kill(action.path))
     case "service": {
       const key = `default/${action.name}`
       const facts = service({
@@ -114,28 +114,28 @@ async function perform(it: Speaker, model: Model, action: Action): Promise<void>
       })
       model.services.set(key, facts)
       if (!model.endpoints.has(key)) model.endpoints.set(key, { ...endpoints("alpha"), key })
-      return put(it.cluster, action.name, facts.ingress[0]?.ip ?? "", facts)
+      return put(speaker.cluster, action.name, facts.ingress[0]?.ip ?? "", facts)
     }
     case "delete":
       model.services.delete(`default/${action.name}`)
-      return it.cluster.deleteService(`default/${action.name}`)
+      return speaker.cluster.deleteService(`default/${action.name}`)
     case "endpoints": {
       const facts = { ...endpoints(...action.on), key: `default/${action.name}` }
       model.endpoints.set(facts.key, facts)
-      return it.cluster.putEndpoints(facts)
+      return speaker.cluster.putEndpoints(facts)
     }
     case "members":
       model.others = action.others
-      return it.memberStates(model.others)
+      return speaker.memberStates(model.others)
     case "node": {
       const facts = node(action.name, { networkUnavailable: action.networkUnavailable })
       model.nodes.set(action.name, facts)
-      return it.cluster.putNode(facts)
+      return speaker.cluster.putNode(facts)
     }
     case "pass":
-      return it.pass(action.ms)
+      return speaker.pass(action.ms)
     case "quiet":
-      return it.quiet()
+      return speaker.quiet()
   }
 }
 
@@ -146,39 +146,39 @@ test("the threads converge after any crashes, and an unchanged Service never fla
       fc.array(action, { minLength: 10, maxLength: 80, size: "max" }),
       fc.option(fc.nat(), { nil: undefined }),
       async (actions, seed) => {
-        const it = await speaker(seed === undefined ? {} : { seed })
+        const harness = await speaker(seed === undefined ? {} : { seed })
         const model = new Model()
         const key = "default/steady"
         const steady = service({ key, name: "steady", externalTrafficPolicy: "Local", ingress: [{ ip: "192.0.2.9" }] })
         model.services.set(key, steady)
         model.endpoints.set(key, { ...endpoints("charlie"), key })
-        await it.change((cluster) => {
+        await harness.change((cluster) => {
           cluster.putService(steady)
           cluster.putEndpoints({ ...endpoints("charlie"), key })
         })
-        it.memberStates(model.others)
-        await it.quiet()
-        const [tables, routes] = [it.layer2.flatMap(tablesAfter).length, it.bgp.flatMap(peersAfter).length]
+        harness.memberStates(model.others)
+        await harness.quiet()
+        const [tables, routes] = [harness.layer2.flatMap(tablesAfter).length, harness.bgp.flatMap(peersAfter).length]
 
-        for (const each of actions) await perform(it, model, each)
-        await it.pass(30_000)
-        it.memberStates(model.others)
-        await it.quiet()
+        for (const each of actions) await perform(harness, model, each)
+        await harness.pass(30_000)
+        harness.memberStates(model.others)
+        await harness.quiet()
 
         const wanted = model.wanted()
-        assert.deepEqual(it.addresses(), wanted.table)
+        assert.deepEqual(harness.addresses(), wanted.table)
         assert.deepEqual(
-          it.peers()?.map(({ routes }) => routes.flatMap(({ prefixes }) => prefixes).toSorted()),
+          harness.peers()?.map(({ routes }) => routes.flatMap(({ prefixes }) => prefixes).toSorted()),
           [wanted.routes],
         )
-        for (const message of it.layer2.flatMap(tablesAfter).slice(tables)) {
+        for (const message of harness.layer2.flatMap(tablesAfter).slice(tables)) {
           updates++
           assert.ok(message.entries.some(({ ip }) => ip === "192.0.2.9"))
         }
-        for (const peers of it.bgp.flatMap(peersAfter).slice(routes)) {
+        for (const peers of harness.bgp.flatMap(peersAfter).slice(routes)) {
           assert.ok(peers.every(({ routes }) => routes.some(({ prefixes }) => prefixes.includes("192.0.2.9/32"))))
         }
-        await it.system.stop()
+        await harness.system.stop()
       },
     ),
     { numRuns: 200 },

@@ -116,25 +116,25 @@ const startAfter = (actions: readonly Action[], seed: number) =>
     },
   })
 
-function tablesOf(it: Speaker) {
-  const { entries, wire } = tablesAfter(it.layer2.at(-1) ?? []).at(-1) ?? {}
+function tablesOf(speaker: Speaker) {
+  const { entries, wire } = tablesAfter(speaker.layer2.at(-1) ?? []).at(-1) ?? {}
   return {
     entries,
     standby: wire?.standby,
     members: wire?.members,
-    peers: it.peers() ?? [],
-    statuses: it.cluster.serviceStatuses,
+    peers: speaker.peers() ?? [],
+    statuses: speaker.cluster.serviceStatuses,
   }
 }
 
 /** The status of one Service holds its election among all nodes. */
-async function assertFullElections(it: Speaker): Promise<void> {
-  const { standby = [] } = tablesOf(it)
-  for (const key of it.cluster.services.keys()) {
+async function assertFullElections(speaker: Speaker): Promise<void> {
+  const { standby = [] } = tablesOf(speaker)
+  for (const key of speaker.cluster.services.keys()) {
     const {
       services: [status],
       liveness,
-    } = await it.status({ service: key })
+    } = await speaker.status({ service: key })
     const decision = status?.verdict.decision
     assert.ok(decision?.kind === "considered")
     assert.equal(status?.layer2.announced, decision.layer2.decision.kind === "announce")
@@ -159,30 +159,30 @@ test("changes, lost messages and crashes give the same tables as a full recomput
     fc.nat(),
     async (actions, seed) => {
       const members = new Map(speakers.map((name) => [name, troupeMember(name, "alive", { claims: [] })]))
-      const it = await startAfter([], seed)
-      await it.members(...members.values())
+      const speaker = await startAfter([], seed)
+      await speaker.members(...members.values())
       for (const one of actions) {
-        changeCluster(it.cluster, one)
+        changeCluster(speaker.cluster, one)
         if (one.kind === "kill")
-          await it.system.kill(
+          await speaker.system.kill(
             `/speaker/${pick(["layer2", "bgp", "peers", "reports", "announcer", "api", `announcer/default~${one.service}`], one.choice)}`,
           )
-        if (one.kind === "lose") it.loseNextUpdate(pick(["layer2", "bgp"] as const, one.choice), () => lost++)
-        if (one.kind === "wait") await it.pass(one.choice)
+        if (one.kind === "lose") speaker.loseNextUpdate(pick(["layer2", "bgp"] as const, one.choice), () => lost++)
+        if (one.kind === "wait") await speaker.pass(one.choice)
         if (one.kind === "member" && one.node !== "charlie") {
           members.set(one.node, pick(memberStates, one.choice)(one.node, one.ips[0] ?? ""))
-          await it.members(...members.values())
+          await speaker.members(...members.values())
         }
       }
-      await it.pass(6000)
-      await it.members(...members.values())
-      await it.pass(21_000)
+      await speaker.pass(6000)
+      await speaker.members(...members.values())
+      await speaker.pass(21_000)
       const fresh = await startAfter(actions, seed)
       await fresh.members(...members.values())
       await fresh.pass(1000)
-      assert.deepEqual(tablesOf(it), tablesOf(fresh))
-      await assertFullElections(it)
-      await Promise.all([it.system.stop(), fresh.system.stop()])
+      assert.deepEqual(tablesOf(speaker), tablesOf(fresh))
+      await assertFullElections(speaker)
+      await Promise.all([speaker.system.stop(), fresh.system.stop()])
     },
   )
   await fc.assert(property, { numRuns: 100, endOnFailure: true })

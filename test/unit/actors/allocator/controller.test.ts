@@ -250,7 +250,7 @@ test("the allocator reports metrics and explanations", async (t) => {
   t.deepEqual((await explain("ns/odd"))?.verdict?.reasons, [
     { kind: "not-assigned", refusal: { kind: "not-in-a-pool", addresses: ["192.0.2.1"] } },
   ] as never)
-  t.is(await explain("ns/nobody"), undefined)
+  t.is(await explain("ns/missing"), undefined)
   await system.stop()
 })
 
@@ -360,7 +360,7 @@ test("a pool change reconciles only its own Services and waiting ones", async (t
   await until(() => addresses("ns/waits") === "10.0.0.8")
   await until(async () => (await metrics()).pools[0]?.inUse === 9n)
   // Eight Services are adopted and decided. One is decided, reconciled after its write, and possibly adopted.
-  t.true((await metrics()).reconciles - reconciles <= 20, `${(await metrics()).reconciles - reconciles} turns`)
+  t.true((await metrics()).reconciles - reconciles <= 20, `${(await metrics()).reconciles - reconciles} reconciles`)
   t.deepEqual(keys.map(addresses), before)
   await system.stop()
 })

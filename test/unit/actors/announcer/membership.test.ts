@@ -49,5 +49,5 @@ test("restarted gossip must list all previous speakers, alive or dead", (t) => {
 
 test("the start-up wait does not end without a member list", (t) => {
   t.is(inForce(acceptMembers(initialMembership)), "unknown")
-  t.false(acceptMembers(initialMembership).settled)
+  t.false(acceptMembers(initialMembership).isSettled)
 })

@@ -71,36 +71,36 @@ const unnumbered = (address: string): SessionReport => ({
 })
 
 async function startWithBfd() {
-  const it = await speaker()
-  await it.change((cluster) => cluster.configure(configured))
-  return it
+  const harness = await speaker()
+  await harness.change((cluster) => cluster.configure(configured))
+  return harness
 }
 
 test("the BFD thread gets the peers with a profile, also after a restart", async (t) => {
-  const it = await startWithBfd()
+  const speaker = await startWithBfd()
   const profile = fast.spec
   const wanted = [
     { ...farId, profile },
     { ...nearId, profile },
   ]
-  t.deepEqual(it.watched(), wanted)
-  await it.kill("/speaker/bfd")
-  t.is(it.bfd.length, 2)
-  t.deepEqual(it.watched(), wanted)
-  t.is(it.bfd.at(-1)?.filter(({ kind }) => kind === "subscribe").length, 1)
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
-  t.is(it.bfd.at(-1)?.length, 2, "what is announced is no matter of BFD's")
+  t.deepEqual(speaker.watched(), wanted)
+  await speaker.kill("/speaker/bfd")
+  t.is(speaker.bfd.length, 2)
+  t.deepEqual(speaker.watched(), wanted)
+  t.is(speaker.bfd.at(-1)?.filter(({ kind }) => kind === "subscribe").length, 1)
+  await speaker.change((cluster) => put(cluster, "web", "192.0.2.10"))
+  t.is(speaker.bfd.at(-1)?.length, 2, "what is announced is no matter of BFD's")
 })
 
 test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF, and unnumbered peers once discovered", async (t) => {
-  const it = await speaker()
+  const harness = await speaker()
   const inside = peerNamed("inside", { myASN: 64500, peerASN: 64500, peerAddress: "10.9.0.2", bfdProfile: "fast" })
   const dynamic = peerNamed("dynamic", { myASN: 64500, dynamicASN: "internal", peerAddress: "10.9.0.3" })
   const shown = peerNamed("shown", { ...base, localASN: 64501, peerAddress: "10.9.0.4", bfdProfile: "fast" })
   const red = peerNamed("red", { ...base, peerAddress: "10.0.0.251", vrf: "red", bfdProfile: "fast" })
   const link = peerNamed("link", { ...base, peerAddress: "", interface: "eth1", bfdProfile: "fast" })
   const peers = [inside, { ...dynamic, spec: { ...dynamic.spec, bfdProfile: "fast" } }, shown, red, link]
-  await it.change((cluster) => cluster.configure({ ...configured, peers }))
+  await harness.change((cluster) => cluster.configure({ ...configured, peers }))
   const one = { multihop: false, profile: fast.spec }
   const known = [
     { peer: "10.9.0.3", ...one, multihopOffLink: true },
@@ -108,74 +108,74 @@ test("BFD monitors internal peers single-hop or multihop, VRF peers in their VRF
     { peer: "10.0.0.251", vrf: "red", ...one },
     { peer: "10.9.0.4", ...one, multihopOffLink: true },
   ]
-  t.deepEqual(it.watched(), known)
+  t.deepEqual(harness.watched(), known)
   const at = (address: string): BgpReport => ({ kind: "bgp-report", sessions: [unnumbered(address)] })
-  await it.bgpReport(at("eth1"))
-  t.deepEqual(it.watched(), known, "no neighbor has been discovered yet")
+  await harness.bgpReport(at("eth1"))
+  t.deepEqual(harness.watched(), known, "no neighbor has been discovered yet")
   const found = (peer: string) => [known[0], known[1], { peer, interface: "eth1", ...one }, known[2], known[3]]
-  await it.bgpReport(at("fe80::2"))
-  t.deepEqual(it.watched(), found("fe80::2"))
-  await it.bgpReport(at("eth1"))
-  t.deepEqual(it.watched(), found("fe80::2"), "it is the one to wait for")
-  await it.bgpReport(at("fe80::3"))
-  t.deepEqual(it.watched(), found("fe80::3"))
+  await harness.bgpReport(at("fe80::2"))
+  t.deepEqual(harness.watched(), found("fe80::2"))
+  await harness.bgpReport(at("eth1"))
+  t.deepEqual(harness.watched(), found("fe80::2"), "it is the one to wait for")
+  await harness.bgpReport(at("fe80::3"))
+  t.deepEqual(harness.watched(), found("fe80::3"))
 })
 
 test("changing the profile updates the BFD session without affecting BGP, and removing it ends the BFD session", async (t) => {
-  const it = await startWithBfd()
-  const sentCount = it.bgp.flat().length
+  const speaker = await startWithBfd()
+  const sentCount = speaker.bgp.flat().length
   const slow = { ...fast, spec: { receiveInterval: 500 } }
-  await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [slow] }))
+  await speaker.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [slow] }))
   t.deepEqual(
-    it.watched()?.map(({ profile }) => profile),
+    speaker.watched()?.map(({ profile }) => profile),
     [slow.spec, slow.spec],
   )
-  t.is(it.bgp.flat().length, sentCount)
-  await it.change((cluster) => cluster.configure({ ...configured, peers: [bare] }))
-  t.deepEqual(it.watched(), [])
+  t.is(speaker.bgp.flat().length, sentCount)
+  await speaker.change((cluster) => cluster.configure({ ...configured, peers: [bare] }))
+  t.deepEqual(speaker.watched(), [])
 })
 
 test("a missing profile keeps the previous configuration and marks it stale", async (t) => {
-  const it = await startWithBfd()
-  await it.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [] }))
-  const { configuration } = await it.status()
+  const speaker = await startWithBfd()
+  await speaker.change((cluster) => cluster.configure({ ...configured, bfdProfiles: [] }))
+  const { configuration } = await speaker.status()
   t.true(configuration.stale)
   t.deepEqual(configuration.errors, [
     "BGPPeer far, bfdProfile: peer far referencing non existing bfd profile fast",
     "BGPPeer near, bfdProfile: peer near referencing non existing bfd profile fast",
   ])
-  t.is(it.watched()?.length, 2)
+  t.is(speaker.watched()?.length, 2)
 })
 
 test("the BGP thread gets BFD states on each change and after a restart", async (t) => {
-  const it = await startWithBfd()
-  t.is(it.paths(), undefined)
-  await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
+  const speaker = await startWithBfd()
+  t.is(speaker.paths(), undefined)
+  await speaker.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
   const first = { far: { losses: 0, isUp: false }, near: { losses: 0, isUp: true } }
-  t.deepEqual(it.paths(), first)
-  const sentCount = it.bgp.flat().length
-  await it.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
-  t.is(it.bgp.flat().length, sentCount)
-  await it.bfdReport([report(nearId, "down", 1), report(farId, "down", 0)])
+  t.deepEqual(speaker.paths(), first)
+  const sentCount = speaker.bgp.flat().length
+  await speaker.bfdReport([report(nearId, "up", 0), report(farId, "down", 0)])
+  t.is(speaker.bgp.flat().length, sentCount)
+  await speaker.bfdReport([report(nearId, "down", 1), report(farId, "down", 0)])
   const lost = { ...first, near: { losses: 1, isUp: false } }
-  t.deepEqual(it.paths(), lost)
-  await it.kill("/speaker/bgp")
-  t.deepEqual(it.paths(), lost)
+  t.deepEqual(speaker.paths(), lost)
+  await speaker.kill("/speaker/bgp")
+  t.deepEqual(speaker.paths(), lost)
 })
 
 test("status and metrics have the sessions under MetalLB's names", async (t) => {
-  const it = await startWithBfd()
+  const speaker = await startWithBfd()
   const red = { ...nearId, vrf: "red" }
-  await it.bfdReport([report(nearId, "up", 0), report(red, "down", 0), report(farId, "down", 3)])
+  await speaker.bfdReport([report(nearId, "up", 0), report(red, "down", 0), report(farId, "down", 3)])
   t.deepEqual(
-    (await it.status()).bfd.map(({ key, state }) => [key, state]),
+    (await speaker.status()).bfd.map(({ key, state }) => [key, state]),
     [
       ["10.0.0.254", "up"],
       ["10.0.0.254 vrf red", "down"],
       ["10.9.0.1 from 10.0.0.3 multihop", "down"],
     ],
   )
-  const metrics = await it.metrics()
+  const metrics = await speaker.metrics()
   const lines = (await scrape((to) => exportSpeakerMetrics(to, metrics))).split("\n")
   for (const line of [
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="default"} 1',
@@ -194,14 +194,14 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
 })
 
 test("BFD shuts down after BGP", async (t) => {
-  const it = await startWithBfd()
-  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
-    it.root,
+  const speaker = await startWithBfd()
+  const response = speaker.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+    speaker.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     5000,
   )
-  await it.pass(250)
+  await speaker.pass(250)
   t.true((await response).ok)
-  t.is(it.bgp.flat().at(-1)?.kind, "shutdown")
-  t.is(it.bfd.flat().at(-1)?.kind, "shutdown")
+  t.is(speaker.bgp.flat().at(-1)?.kind, "shutdown")
+  t.is(speaker.bfd.flat().at(-1)?.kind, "shutdown")
 })

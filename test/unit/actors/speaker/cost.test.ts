@@ -13,7 +13,7 @@ import {
 } from "../../../support/speaker/large-cluster.ts"
 
 async function started(services: number, nodes: number): Promise<Speaker> {
-  const it = await speaker({
+  const harness = await speaker({
     livenessConfig: fastFailover,
     before(cluster) {
       for (const name of nodeNames(nodes)) cluster.putNode(node(name))
@@ -21,16 +21,16 @@ async function started(services: number, nodes: number): Promise<Speaker> {
       for (let i = 0; i < services; i++) put(cluster, `s${i}`, families.IPv4(i))
     },
   })
-  await it.layer2Report({})
-  await it.members(...nodeNames(nodes).map((name) => troupeMember(name)))
-  await it.pass(1000)
-  return it
+  await harness.layer2Report({})
+  await harness.members(...nodeNames(nodes).map((name) => troupeMember(name)))
+  await harness.pass(1000)
+  return harness
 }
 
-async function workOf(it: Speaker, change: () => Promise<void>) {
-  const decisions = async () => (await it.metrics()).deciding?.results.success ?? Number.NaN
+async function workOf(speaker: Speaker, change: () => Promise<void>) {
+  const decisions = async () => (await speaker.metrics()).deciding?.results.success ?? Number.NaN
   const bytes = () =>
-    [...it.layer2.flat(), ...it.bgp.flat()].reduce((sum, message) => sum + serialize(message).length, 0)
+    [...speaker.layer2.flat(), ...speaker.bgp.flat()].reduce((sum, message) => sum + serialize(message).length, 0)
   const [decisionsBefore, bytesBefore] = [await decisions(), bytes()]
   await change()
   return { decisions: (await decisions()) - decisionsBefore, bytes: bytes() - bytesBefore }
@@ -38,54 +38,54 @@ async function workOf(it: Speaker, change: () => Promise<void>) {
 
 test("one more Service costs the same among 10 and among 1,000", async (t) => {
   for (const services of [10, 1000]) {
-    const it = await started(services, 3)
-    const { decisions, bytes } = await workOf(it, () =>
-      it.change((cluster) => {
+    const speaker = await started(services, 3)
+    const { decisions, bytes } = await workOf(speaker, () =>
+      speaker.change((cluster) => {
         cluster.putEndpoints(endpointsOn("more", ["charlie"]))
         put(cluster, "more", families.IPv6(0), { externalTrafficPolicy: "Local" })
       }),
     )
-    t.true(it.addresses()?.includes(families.IPv6(0)))
+    t.true(speaker.addresses()?.includes(families.IPv6(0)))
     t.is(decisions, 1)
     t.true(bytes < 600, `${bytes} bytes`)
   }
 })
 
 test("a change that no rule reads causes no decision", async (t) => {
-  const it = await started(50, 20)
-  const work = await workOf(it, async () => {
-    await it.change((cluster) => cluster.putNode(node("alpha", { labels: { team: "a" } })))
-    await it.change((cluster) =>
+  const speaker = await started(50, 20)
+  const work = await workOf(speaker, async () => {
+    await speaker.change((cluster) => cluster.putNode(node("alpha", { labels: { team: "a" } })))
+    await speaker.change((cluster) =>
       cluster.putNode(
         node("bravo", { taints: [{ key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" }] }),
       ),
     )
-    await it.change((cluster) => cluster.putNode(node("without-speaker")))
-    await it.layer2Report({ interfaces: ["eth0", "pod1"] })
+    await speaker.change((cluster) => cluster.putNode(node("without-speaker")))
+    await speaker.layer2Report({ interfaces: ["eth0", "pod1"] })
   })
   t.deepEqual(work, { decisions: 0, bytes: 0 })
 })
 
 test("a node that fails or returns affects only the Services for which it ranks high", async (t) => {
-  const it = await started(300, 100)
+  const speaker = await started(300, 100)
   for (const state of ["dead", "alive"] as const) {
     const members = nodeNames(100).map((name) => troupeMember(name, name === "alpha" ? state : "alive"))
-    const { decisions } = await workOf(it, () => it.members(...members))
+    const { decisions } = await workOf(speaker, () => speaker.members(...members))
     t.true(decisions > 0 && decisions < 30, `${decisions} decisions`)
   }
 })
 
 test("each page of the status is below 100 KB with 1,000 speakers, and the pages list each Service once", async (t) => {
-  const it = await started(100, 1000)
+  const speaker = await started(100, 1000)
   const keys: string[] = []
   for (let from: string | undefined = ""; from !== undefined; ) {
-    const page = await it.status({ continue: from })
+    const page = await speaker.status({ continue: from })
     t.true(JSON.stringify(page).length < 100_000)
     keys.push(...page.services.map(({ key }) => key))
     from = page.continue
   }
-  t.deepEqual(keys, [...it.cluster.services.keys()].sort())
-  const summary = await it.status({ services: "none" })
+  t.deepEqual(keys, [...speaker.cluster.services.keys()].sort())
+  const summary = await speaker.status({ services: "none" })
   t.is(summary.services.length, 0)
   t.like(summary, { counts: { services: 100, bgp: 100 }, gossip: { omitted: { members: 936, alive: 936 } } })
 })

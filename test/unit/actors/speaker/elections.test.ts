@@ -21,25 +21,25 @@ const hashOrder = (address: string) => rankCandidates(names, ip(address), () => 
 async function ring(kind: "troupe" | "mixed", before: (cluster: MemoryClusterApi) => void) {
   const speakers = new Map<string, Speaker>()
   for (const nodeName of names) {
-    const it = await speaker({
+    const harness = await speaker({
       nodeName,
       livenessConfig: fastFailover,
       before: (cluster) => cluster.configure(dualStack),
     })
-    await it.change(before)
-    await it.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
-    speakers.set(nodeName, it)
+    await harness.change(before)
+    await harness.members(...names.map((name) => troupeMember(name)), ...(kind === "mixed" ? [member("metallb")] : []))
+    speakers.set(nodeName, harness)
   }
-  const where = (holds: (it: Speaker) => boolean | undefined) =>
-    [...speakers].flatMap(([name, it]) => (holds(it) ? [name] : []))
+  const where = (holds: (speaker: Speaker) => boolean | undefined) =>
+    [...speakers].flatMap(([name, speaker]) => (holds(speaker) ? [name] : []))
   return {
     speakers,
-    answering: (address: string) => where((it) => it.addresses()?.includes(address)),
-    advertising: () => where((it) => it.peers()?.some(({ routes }) => routes.length > 0)),
+    answering: (address: string) => where((speaker) => speaker.addresses()?.includes(address)),
+    advertising: () => where((speaker) => speaker.peers()?.some(({ routes }) => routes.length > 0)),
     async change(how: (cluster: MemoryClusterApi) => void, thenMs = 0) {
-      for (const it of speakers.values()) {
-        await it.change(how)
-        await it.pass(thenMs)
+      for (const speaker of speakers.values()) {
+        await speaker.change(how)
+        await speaker.pass(thenMs)
       }
     },
   }
@@ -59,46 +59,46 @@ for (const [family, addressOf] of Object.entries(families)) {
   }
 
   test(`${family}: one node answers for a shared address, if possible one that serves all its Services`, async (t) => {
-    const it = await ring("troupe", disjoint)
-    t.deepEqual(it.answering(address), [first])
-    const status = await it.speakers.get(second)?.status({ service: "default/b" })
+    const speaker = await ring("troupe", disjoint)
+    t.deepEqual(speaker.answering(address), [first])
+    const status = await speaker.speakers.get(second)?.status({ service: "default/b" })
     t.regex(
       status?.services[0]?.layer2.reasons.join() ?? "",
       new RegExp(`${first} announces the shared address for default/a`),
     )
-    await it.change((cluster) => {
+    await speaker.change((cluster) => {
       cluster.putEndpoints(endpointsOn("a", [first, third]))
       cluster.putEndpoints(endpointsOn("b", [second, third]))
     }, 3000)
-    t.deepEqual(it.answering(address), [third])
-    await it.change((cluster) => put(cluster, "a", address, { externalTrafficPolicy: "Cluster" }))
-    t.deepEqual(it.answering(address), [second])
-    await it.change((cluster) => cluster.deleteService("default/b"))
-    t.deepEqual(it.answering(address), [first])
+    t.deepEqual(speaker.answering(address), [third])
+    await speaker.change((cluster) => put(cluster, "a", address, { externalTrafficPolicy: "Cluster" }))
+    t.deepEqual(speaker.answering(address), [second])
+    await speaker.change((cluster) => cluster.deleteService("default/b"))
+    t.deepEqual(speaker.answering(address), [first])
   })
 
   test(`${family}: terminating endpoints count only if no node can announce a ready one`, async (t) => {
-    const it = await ring("troupe", terminating)
-    t.deepEqual([it.answering(address), it.advertising()], [[second], [second]])
-    await it.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
-    t.deepEqual([it.answering(address), it.advertising()], [[first], [first]])
+    const speaker = await ring("troupe", terminating)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
+    await speaker.change((cluster) => cluster.putNode(node(second, { networkUnavailable: true })))
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
   })
 
   test(`${family}: in a rolling update, the address moves once kube-proxy has had a second for the new Pod`, async (t) => {
-    const it = await ring("troupe", (cluster) => {
+    const speaker = await ring("troupe", (cluster) => {
       cluster.putEndpoints(endpointsOn("a", [first]))
       put(cluster, "a", address, local)
     })
-    await it.change(terminating, 900)
-    t.deepEqual([it.answering(address), it.advertising()], [[first], [first]])
-    await it.change(() => undefined, 100)
-    t.deepEqual([it.answering(address), it.advertising()], [[second], [second]])
+    await speaker.change(terminating, 900)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first]])
+    await speaker.change(() => undefined, 100)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[second], [second]])
   })
 
   test(`${family}: MetalLB's rules stay in force in a mixed ring`, async (t) => {
     t.deepEqual((await ring("mixed", disjoint)).answering(address), [first, second].sort())
-    const it = await ring("mixed", terminating)
-    t.deepEqual([it.answering(address), it.advertising()], [[first], [first, second].sort()])
+    const speaker = await ring("mixed", terminating)
+    t.deepEqual([speaker.answering(address), speaker.advertising()], [[first], [first, second].sort()])
   })
 
   test(`${family}: with 3 speakers among 100 Nodes, each standby knows exactly the speakers before it`, async (t) => {
@@ -107,14 +107,14 @@ for (const [family, addressOf] of Object.entries(families)) {
       for (const name of nodeNames(100)) cluster.putNode(node(name))
       for (const [i, one] of addresses.entries()) put(cluster, `s${i}`, one)
     })
-    for (const [name, it] of speakers) {
+    for (const [name, speaker] of speakers) {
       const expected = addresses.map((one) => ({
         ip: one,
         interfaces: "all",
         ahead: hashOrder(one).slice(0, hashOrder(one).indexOf(name)),
       }))
       t.deepEqual(
-        tablesAfter(it.layer2.flat()).at(-1)?.wire?.standby,
+        tablesAfter(speaker.layer2.flat()).at(-1)?.wire?.standby,
         expected.filter(({ ahead }) => ahead.length > 0),
       )
     }
@@ -125,9 +125,9 @@ test("one node answers if a dual-stack Service shares its second address", async
   const v4 = families.IPv4(0)
   const v6 =
     Array.from({ length: 20 }, (_, i) => families.IPv6(i)).find((one) => hashOrder(one)[0] !== hashOrder(v4)[0]) ?? ""
-  const it = await ring("troupe", (cluster) => {
+  const speaker = await ring("troupe", (cluster) => {
     put(cluster, "a", v4, { ingress: [{ ip: v4 }, { ip: v6 }] })
     put(cluster, "b", v6)
   })
-  t.deepEqual([...it.answering(v4), ...it.answering(v6)], [hashOrder(v4)[0], hashOrder(v4)[0]])
+  t.deepEqual([...speaker.answering(v4), ...speaker.answering(v6)], [hashOrder(v4)[0], hashOrder(v4)[0]])
 })

@@ -7,10 +7,10 @@ import { put, speaker } from "../../../support/speaker/harness.ts"
 type StatusMessage = { readonly kind: "status"; readonly replyTo: Ref<SpeakerStatus> }
 
 test("nact's own functions can query, stop and extend a speaker's actor tree", async (t) => {
-  const it = await speaker()
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
-  await it.members("alpha", "bravo", "charlie")
-  const root = it.system.nactRef(createActorRef<StatusMessage>("/speaker"))
+  const harness = await speaker()
+  await harness.change((cluster) => put(cluster, "web", "192.0.2.10"))
+  await harness.members("alpha", "bravo", "charlie")
+  const root = harness.system.nactRef(createActorRef<StatusMessage>("/speaker"))
   const services = async () => {
     const status = await query(
       root,
@@ -21,17 +21,17 @@ test("nact's own functions can query, stop and extend a speaker's actor tree", a
   }
   t.deepEqual(await services(), ["default/web"])
 
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
-  stop(it.system.nactRef(createActorRef("/speaker/announcer")))
-  await it.pass(1000)
-  t.is(it.system.counters().restarts, 1)
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  t.deepEqual(harness.addresses(), ["192.0.2.10"])
+  stop(harness.system.nactRef(createActorRef("/speaker/announcer")))
+  await harness.pass(1000)
+  t.is(harness.system.counters().restarts, 1)
+  t.deepEqual(harness.addresses(), ["192.0.2.10"])
   t.deepEqual(await services(), ["default/web"])
 
   const texts: string[] = []
   const mine = spawn(root, (_: undefined, text: string) => void texts.push(text), "mine")
   dispatch(mine, "hello")
-  await it.pass(1000)
+  await harness.pass(1000)
   t.deepEqual(texts, ["hello"])
-  t.true((await it.system.snapshot()).children[0]?.children.some(({ path }) => path === "/speaker/mine"))
+  t.true((await harness.system.snapshot()).children[0]?.children.some(({ path }) => path === "/speaker/mine"))
 })

@@ -13,109 +13,109 @@ const line = `${key} does not answer at 192.0.2.10: the BGP session to router (1
 
 /** Charlie is one of the nodes that announce `default/shop`, by BGP alone. */
 async function cluster(peer: Partial<BGPPeerSpec> = {}) {
-  const it = await speaker()
-  const { system } = it
-  system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.cluster } })
+  const harness = await speaker()
+  const { system } = harness
+  system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: harness.cluster } })
   const router = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254", ...peer }
-  await it.change((api) => {
+  await harness.change((api) => {
     api.configure({ ...plain, l2Advertisements: [], peers: [peerNamed("router", router)] })
     put(api, "shop", "192.0.2.10")
   })
-  await it.members("alpha", "bravo", "charlie")
+  await harness.members("alpha", "bravo", "charlie")
   const session = (state: "established" | "active") =>
-    it.bgpReport({
+    harness.bgpReport({
       kind: "bgp-report",
       sessions: [sessionReport("router", state === "active" ? { state, lastError: refused } : { state })],
     })
   await session("established")
-  await it.pass(20_000)
+  await harness.pass(20_000)
   return {
-    ...it,
+    ...harness,
     session,
-    findings: () => it.cluster.serviceReports.findLast(({ nodeName }) => nodeName === "charlie")?.findings ?? [],
+    findings: () => harness.cluster.serviceReports.findLast(({ nodeName }) => nodeName === "charlie")?.findings ?? [],
     /** The speakers of the other nodes report the same as this one. */
     async othersAgree() {
-      const findings = it.cluster.serviceReports.findLast(({ nodeName }) => nodeName === "charlie")?.findings ?? []
-      await it.change((api) => {
+      const findings = harness.cluster.serviceReports.findLast(({ nodeName }) => nodeName === "charlie")?.findings ?? []
+      await harness.change((api) => {
         for (const nodeName of ["alpha", "bravo"]) api.reportServices({ nodeName, findings })
       })
-      await it.pass(5_000)
+      await harness.pass(5_000)
     },
-    condition: () => it.cluster.services.get(key)?.conditions?.[reachableCondition.type],
+    condition: () => harness.cluster.services.get(key)?.conditions?.[reachableCondition.type],
     events: () =>
-      it.cluster.events.filter(({ reason }) => reason === reachableCondition.event).map(({ message }) => message),
+      harness.cluster.events.filter(({ reason }) => reason === reachableCondition.event).map(({ message }) => message),
   }
 }
 
 test("the condition is set when all nodes report no session, and cleared afterwards", async (t) => {
-  const it = await cluster()
-  t.teardown(() => it.system.stop())
-  await it.session("active")
-  await it.pass(55_000)
-  t.deepEqual(it.findings(), [], "a router may be starting again")
-  await it.pass(15_000)
-  t.like(it.findings()[0], { service: key, reason: "NoSession", message: line, nodes: 3 })
-  t.is(it.condition(), undefined, "other nodes have a session")
-  await it.othersAgree()
-  t.deepEqual(it.condition(), { status: "False", reason: "NoSession", message: line })
+  const speaker = await cluster()
+  t.teardown(() => speaker.system.stop())
+  await speaker.session("active")
+  await speaker.pass(55_000)
+  t.deepEqual(speaker.findings(), [], "a router may be starting again")
+  await speaker.pass(15_000)
+  t.like(speaker.findings()[0], { service: key, reason: "NoSession", message: line, nodes: 3 })
+  t.is(speaker.condition(), undefined, "other nodes have a session")
+  await speaker.othersAgree()
+  t.deepEqual(speaker.condition(), { status: "False", reason: "NoSession", message: line })
 
-  await it.kill("/speaker/reports")
-  await it.pass(40_000)
-  t.like(it.condition(), { status: "False" }, "a repeated report gives the same condition")
-  await it.othersAgree()
-  await it.session("established")
-  await it.pass(6_000)
-  t.like(it.condition(), { status: "True" }, "one node is enough")
-  t.deepEqual(it.events(), [line], "reported once")
+  await speaker.kill("/speaker/reports")
+  await speaker.pass(40_000)
+  t.like(speaker.condition(), { status: "False" }, "a repeated report gives the same condition")
+  await speaker.othersAgree()
+  await speaker.session("established")
+  await speaker.pass(6_000)
+  t.like(speaker.condition(), { status: "True" }, "one node is enough")
+  t.deepEqual(speaker.events(), [line], "reported once")
 })
 
 test("nothing is reported during a router restart, or for a Service that a node announces by ARP", async (t) => {
-  const it = await cluster()
-  t.teardown(() => it.system.stop())
+  const speaker = await cluster()
+  t.teardown(() => speaker.system.stop())
   for (let i = 0; i < 5; i++) {
-    await it.session("active")
-    await it.pass(45_000)
-    await it.session("established")
-    await it.pass(5_000)
+    await speaker.session("active")
+    await speaker.pass(45_000)
+    await speaker.session("established")
+    await speaker.pass(5_000)
   }
-  await it.change((api) => api.configure(plain))
-  await it.session("active")
-  await it.pass(120_000)
-  t.deepEqual(it.findings(), [])
+  await speaker.change((api) => api.configure(plain))
+  await speaker.session("active")
+  await speaker.pass(120_000)
+  t.deepEqual(speaker.findings(), [])
 })
 
 test("with graceful restart the router keeps the routes for a while", async (t) => {
-  const it = await cluster({ enableGracefulRestart: true })
-  t.teardown(() => it.system.stop())
-  await it.session("active")
-  await it.pass(170_000)
-  t.deepEqual(it.findings(), [])
-  await it.pass(20_000)
-  t.is(it.findings().length, 1)
+  const speaker = await cluster({ enableGracefulRestart: true })
+  t.teardown(() => speaker.system.stop())
+  await speaker.session("active")
+  await speaker.pass(170_000)
+  t.deepEqual(speaker.findings(), [])
+  await speaker.pass(20_000)
+  t.is(speaker.findings().length, 1)
 })
 
 test("only announcing nodes count: those that are not excluded and, under policy Local, have an endpoint", async (t) => {
-  const it = await cluster()
-  t.teardown(() => it.system.stop())
-  await it.change((api) => {
+  const speaker = await cluster()
+  t.teardown(() => speaker.system.stop())
+  await speaker.change((api) => {
     put(api, "shop", "192.0.2.10", { externalTrafficPolicy: "Local" })
     api.putEndpoints({ ...endpoints("alpha", "charlie"), key })
   })
-  await it.session("active")
-  await it.pass(70_000)
-  t.is(it.findings()[0]?.nodes, 2)
-  t.is(it.condition(), undefined)
-  await it.change((api) =>
+  await speaker.session("active")
+  await speaker.pass(70_000)
+  t.is(speaker.findings()[0]?.nodes, 2)
+  t.is(speaker.condition(), undefined)
+  await speaker.change((api) =>
     api.putNode(node("alpha", { labels: { "node.kubernetes.io/exclude-from-external-load-balancers": "" } })),
   )
-  await it.pass(10_000)
-  t.is(it.findings()[0]?.nodes, 1)
-  t.like(it.condition(), { status: "False", reason: "NoSession" })
+  await speaker.pass(10_000)
+  t.is(speaker.findings()[0]?.nodes, 1)
+  t.like(speaker.condition(), { status: "False", reason: "NoSession" })
 })
 
 test("a node does not count if the advertisement names only peers of other nodes", async (t) => {
-  const it = await cluster()
-  t.teardown(() => it.system.stop())
+  const speaker = await cluster()
+  t.teardown(() => speaker.system.stop())
   const session = { myASN: 64500, peerASN: 64501 }
   const nodeSelectors = [{ matchLabels: { "kubernetes.io/hostname": "charlie" } }]
   const peers = [
@@ -123,9 +123,9 @@ test("a node does not count if the advertisement names only peers of other nodes
     peerNamed("other", { ...session, peerAddress: "10.0.0.253" }),
   ]
   const bgpAdvertisements = [bgpNamed("bgp", { peers: ["router"] })]
-  await it.change((api) => api.configure({ ...plain, l2Advertisements: [], bgpAdvertisements, peers }))
-  await it.session("active")
-  await it.pass(70_000)
-  t.is(it.findings()[0]?.nodes, 1)
-  t.like(it.condition(), { status: "False", reason: "NoSession" })
+  await speaker.change((api) => api.configure({ ...plain, l2Advertisements: [], bgpAdvertisements, peers }))
+  await speaker.session("active")
+  await speaker.pass(70_000)
+  t.is(speaker.findings()[0]?.nodes, 1)
+  t.like(speaker.condition(), { status: "False", reason: "NoSession" })
 })

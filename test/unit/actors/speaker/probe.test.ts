@@ -12,18 +12,18 @@ const requestProbe = ({ system, root }: Speaker, key: string): Promise<unknown> 
   )
 
 test("the probe thread runs on demand and gets only one Service", async (t) => {
-  const it = await speaker()
-  await it.members("alpha", "bravo", "charlie")
-  await it.change((cluster) => {
+  const harness = await speaker()
+  await harness.members("alpha", "bravo", "charlie")
+  await harness.change((cluster) => {
     cluster.putService(service())
     cluster.putEndpoints({ ...endpoints("alpha"), endpoints: [{ addresses: ["10.244.0.1"], tcpPorts: [8080] }] })
   })
-  t.deepEqual(it.observer, [])
+  t.deepEqual(harness.observer, [])
 
-  const first = requestProbe(it, "default/web")
-  await it.quiet()
-  t.is(it.observer.length, 1)
-  t.like(it.observer[0]?.[0], {
+  const first = requestProbe(harness, "default/web")
+  await harness.quiet()
+  t.is(harness.observer.length, 1)
+  t.like(harness.observer[0]?.[0], {
     probeNames: ["ingress"],
     subject: {
       addresses: ["192.0.2.10"],
@@ -36,9 +36,9 @@ test("the probe thread runs on demand and gets only one Service", async (t) => {
     value: { kind: "observed", observations: { service: "default/web", node: "charlie" } },
   })
 
-  t.like(await requestProbe(it, "default/other"), { ok: true, value: { kind: "unknown-service" } })
-  await it.pass(60_000)
-  void requestProbe(it, "default/web")
-  await it.quiet()
-  t.is(it.observer.length, 2)
+  t.like(await requestProbe(harness, "default/other"), { ok: true, value: { kind: "unknown-service" } })
+  await harness.pass(60_000)
+  void requestProbe(harness, "default/web")
+  await harness.quiet()
+  t.is(harness.observer.length, 2)
 })

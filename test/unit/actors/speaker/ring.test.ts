@@ -109,21 +109,21 @@ const seeds = [1, 2, 3, 4, 5, 6, 7, 8]
 
 test("each address has one speaker, fails over when it dies, and fails back when it returns", async (t) => {
   for (const seed of seeds) {
-    const it = ring(seed)
-    for (const host of hosts) it.start(host)
-    await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-    for (const { host, ips } of it.published) {
+    const speaker = ring(seed)
+    for (const host of hosts) speaker.start(host)
+    await speaker.sim.runUntil(() => speaker.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
+    for (const { host, ips } of speaker.published) {
       const wrong = ips.filter((ip) => ["charlie", "charlie", "bravo", "alpha"][addresses.indexOf(ip)] !== host)
       t.deepEqual(wrong, [], `seed ${seed}: no node ever answered for another's address`)
     }
 
-    const before = it.published.length
-    it.die("charlie")
-    await it.sim.runUntil(() => it.led("bravo", "bravo", "bravo", "alpha"), { withinMs: 30_000 })
+    const before = speaker.published.length
+    speaker.die("charlie")
+    await speaker.sim.runUntil(() => speaker.led("bravo", "bravo", "bravo", "alpha"), { withinMs: 30_000 })
 
-    it.start("charlie")
-    await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 30_000 })
-    for (const { host, ips } of it.published.slice(before)) {
+    speaker.start("charlie")
+    await speaker.sim.runUntil(() => speaker.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 30_000 })
+    for (const { host, ips } of speaker.published.slice(before)) {
       if (host === "bravo") t.true(ips.includes("192.0.2.12"), `seed ${seed}: bravo's own stayed`)
       if (host === "alpha") t.true(ips.includes("192.0.2.13"), `seed ${seed}: alpha's own stayed`)
       if (host === "charlie") t.false(ips.includes("192.0.2.12"), `seed ${seed}: charlie came back knowing the others`)
@@ -133,32 +133,32 @@ test("each address has one speaker, fails over when it dies, and fails back when
 
 test("a gossip thread crash on one node moves no address", async (t) => {
   for (const seed of seeds) {
-    const it = ring(seed)
-    for (const host of hosts) it.start(host)
-    await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-    const before = it.published.length
-    t.true(await it.systems.get("charlie")?.kill("/speaker/cluster"))
-    await it.sim.runFor(60_000)
-    t.is(it.published.length, before, `seed ${seed}`)
-    t.true(it.led("charlie", "charlie", "bravo", "alpha"))
+    const speaker = ring(seed)
+    for (const host of hosts) speaker.start(host)
+    await speaker.sim.runUntil(() => speaker.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
+    const before = speaker.published.length
+    t.true(await speaker.systems.get("charlie")?.kill("/speaker/cluster"))
+    await speaker.sim.runFor(60_000)
+    t.is(speaker.published.length, before, `seed ${seed}`)
+    t.true(speaker.led("charlie", "charlie", "bravo", "alpha"))
   }
 })
 
 test("a speaker that shuts down hands over before it exits", async (t) => {
   for (const seed of seeds) {
-    const it = ring(seed)
-    for (const host of hosts) it.start(host)
-    await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-    const leaving = it.systems
+    const speaker = ring(seed)
+    for (const host of hosts) speaker.start(host)
+    await speaker.sim.runUntil(() => speaker.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
+    const leaving = speaker.systems
       .get("charlie")
       ?.ask<SpeakerMessage, { kind: "shut-down" }>(
         createActorRef("/speaker"),
         (replyTo) => ({ kind: "shutdown", replyTo }),
         2000,
       )
-    const left = await it.sim.settle(leaving ?? Promise.reject(new Error("charlie runs")), { withinMs: 2000 })
+    const left = await speaker.sim.settle(leaving ?? Promise.reject(new Error("charlie runs")), { withinMs: 2000 })
     t.true(left.ok, `seed ${seed}`)
-    const answering = (host: string) => it.tables.get(host)?.includes("192.0.2.10")
+    const answering = (host: string) => speaker.tables.get(host)?.includes("192.0.2.10")
     t.true(answering("charlie"), `seed ${seed}: still there`)
     t.true(answering("bravo"), `seed ${seed}: already there`)
   }
@@ -166,40 +166,40 @@ test("a speaker that shuts down hands over before it exits", async (t) => {
 
 /** Starts a ring, and lets the speakers see a new key 30 s apart. */
 async function rotatingRing(seed: number) {
-  const it = ring(seed)
-  for (const host of hosts) it.start(host)
-  await it.sim.runUntil(() => it.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
-  const tablesBefore = it.published.length
-  const { timers } = it.sim.environment("clock", { addresses: ["10.0.1.1"] })
-  for (const system of it.systems.values()) {
+  const harness = ring(seed)
+  for (const host of hosts) harness.start(host)
+  await harness.sim.runUntil(() => harness.led("charlie", "charlie", "bravo", "alpha"), { withinMs: 10_000 })
+  const tablesBefore = harness.published.length
+  const { timers } = harness.sim.environment("clock", { addresses: ["10.0.1.1"] })
+  for (const system of harness.systems.values()) {
     const speaker = createActorRef<SpeakerMessage>("/speaker")
     const rotation = new KeyRotation(Buffer.from("hush"), timers, (keyring) =>
       system.send(speaker, { kind: "keyring", keyring }),
     )
     rotation.rotateTo(Buffer.from("new"))
-    await it.sim.runFor(30_000)
+    await harness.sim.runFor(30_000)
   }
-  return { ...it, tablesBefore }
+  return { ...harness, tablesBefore }
 }
 
 test("a rotation of the gossip key moves no address, survives a thread restart, and locks out the old key", async (t) => {
   for (const seed of seeds.slice(0, 3)) {
-    const it = await rotatingRing(seed)
-    await it.sim.runFor(300_000)
-    t.true(await it.systems.get("charlie")?.kill("/speaker/cluster"))
-    await it.sim.runFor(60_000)
-    t.is(it.published.length, it.tablesBefore, `seed ${seed}`)
-    it.die("charlie")
-    it.start("charlie", "hush")
-    await it.sim.runFor(60_000)
-    t.true(it.tables.get("bravo")?.includes("192.0.2.10"), `seed ${seed}`)
+    const speaker = await rotatingRing(seed)
+    await speaker.sim.runFor(300_000)
+    t.true(await speaker.systems.get("charlie")?.kill("/speaker/cluster"))
+    await speaker.sim.runFor(60_000)
+    t.is(speaker.published.length, speaker.tablesBefore, `seed ${seed}`)
+    speaker.die("charlie")
+    speaker.start("charlie", "hush")
+    await speaker.sim.runFor(60_000)
+    t.true(speaker.tables.get("bravo")?.includes("192.0.2.10"), `seed ${seed}`)
   }
 })
 
 test("a speaker that restarts during a rotation joins with the new key alone", async (t) => {
-  const it = await rotatingRing(1)
-  it.die("charlie")
-  it.start("charlie", "new")
-  await it.sim.runFor(25_000)
-  t.true(it.led("charlie", "charlie", "bravo", "alpha"))
+  const speaker = await rotatingRing(1)
+  speaker.die("charlie")
+  speaker.start("charlie", "new")
+  await speaker.sim.runFor(25_000)
+  t.true(speaker.led("charlie", "charlie", "bravo", "alpha"))
 })

@@ -10,43 +10,45 @@ import { peersAfter, tablesAfter } from "../../../support/speaker/tables.ts"
 // 192.0.2.10 and .11 are led by charlie, which is this node; .12 by bravo, then alpha; .13 by alpha, then charlie.
 
 async function announcing(): Promise<Speaker> {
-  const it = await speaker()
-  await it.change((cluster) => {
+  const harness = await speaker()
+  await harness.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     put(cluster, "api", "192.0.2.11")
     put(cluster, "mail", "192.0.2.12")
     put(cluster, "dns", "192.0.2.13")
   })
-  await it.members("alpha", "bravo", "charlie")
-  return it
+  await harness.members("alpha", "bravo", "charlie")
+  return harness
 }
 
-const prefixes = (it: Speaker) =>
-  it.peers()?.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)])
+const prefixes = (speaker: Speaker) =>
+  speaker.peers()?.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)])
 const all = ["router", "192.0.2.10/32", "192.0.2.11/32", "192.0.2.12/32", "192.0.2.13/32"]
-const eventMessages = (it: Speaker, name: string) =>
-  it.cluster.events.filter(({ key }) => key === `default/${name}`).map(({ reason, message }) => `${reason}: ${message}`)
+const eventMessages = (speaker: Speaker, name: string) =>
+  speaker.cluster.events
+    .filter(({ key }) => key === `default/${name}`)
+    .map(({ reason, message }) => `${reason}: ${message}`)
 const assigned = (protocol: string) => `nodeAssigned: announcing from node "charlie" with protocol "${protocol}"`
 
 test("a speaker answers for the addresses that it leads, and advertises all by BGP", async (t) => {
-  const it = await announcing()
-  t.deepEqual(it.table(), [
+  const speaker = await announcing()
+  t.deepEqual(speaker.table(), [
     { ip: "192.0.2.10", interfaces: "all" },
     { ip: "192.0.2.11", interfaces: "all" },
   ])
-  t.deepEqual(prefixes(it), [all])
-  t.like(it.peers()?.[0]?.session, {
+  t.deepEqual(prefixes(speaker), [all])
+  t.like(speaker.peers()?.[0]?.session, {
     myASN: 64500,
     peerASN: 64501,
     address: "10.0.0.254",
     port: 179,
     holdSeconds: 90,
   })
-  t.deepEqual(eventMessages(it, "web"), [assigned("bgp"), assigned("layer2")])
-  t.deepEqual(eventMessages(it, "mail"), [assigned("bgp")])
-  t.true(it.cluster.events.every(({ component, type }) => component === "metallb-speaker" && type === "Normal"))
+  t.deepEqual(eventMessages(speaker, "web"), [assigned("bgp"), assigned("layer2")])
+  t.deepEqual(eventMessages(speaker, "mail"), [assigned("bgp")])
+  t.true(speaker.cluster.events.every(({ component, type }) => component === "metallb-speaker" && type === "Normal"))
   t.deepEqual(
-    it.logged("service has IP, announcing").filter(({ service }) => service === "default/web"),
+    speaker.logged("service has IP, announcing").filter(({ service }) => service === "default/web"),
     ["bgp", "layer2"]
       .map((protocol) => ({
         actor: "/speaker/announcer/default~web",
@@ -61,30 +63,30 @@ test("a speaker answers for the addresses that it leads, and advertises all by B
 })
 
 test("elections wait for the member list, and BGP does not", async (t) => {
-  const it = await speaker()
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10"))
-  t.is(it.table(), undefined)
-  t.deepEqual(prefixes(it), [["router", "192.0.2.10/32"]])
-  await it.members("alpha", "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  const harness = await speaker()
+  await harness.change((cluster) => put(cluster, "web", "192.0.2.10"))
+  t.is(harness.table(), undefined)
+  t.deepEqual(prefixes(harness), [["router", "192.0.2.10/32"]])
+  await harness.members("alpha", "bravo", "charlie")
+  t.deepEqual(harness.addresses(), ["192.0.2.10"])
 })
 
 test("a member list with only this node is accepted after the start-up wait", async (t) => {
-  const it = await speaker()
-  await it.change((cluster) => put(cluster, "mail", "192.0.2.12"))
-  await it.members("charlie")
-  t.is(it.table(), undefined)
-  await it.pass(1999)
-  t.is(it.table(), undefined)
-  await it.pass(1)
-  t.deepEqual(it.addresses(), ["192.0.2.12"], "after the while, alone is alone")
+  const harness = await speaker()
+  await harness.change((cluster) => put(cluster, "mail", "192.0.2.12"))
+  await harness.members("charlie")
+  t.is(harness.table(), undefined)
+  await harness.pass(1999)
+  t.is(harness.table(), undefined)
+  await harness.pass(1)
+  t.deepEqual(harness.addresses(), ["192.0.2.12"], "after the while, alone is alone")
 })
 
 test("gossip gets the addresses of the speaker Pods", async (t) => {
-  const it = await speaker()
-  await it.change((cluster) => cluster.putSpeakerPods(pods("10.0.0.2", "", "10.0.0.1", "10.0.0.1")))
+  const harness = await speaker()
+  await harness.change((cluster) => cluster.putSpeakerPods(pods("10.0.0.2", "", "10.0.0.1", "10.0.0.1")))
   t.deepEqual(
-    it.gossip.flat().filter(({ kind }) => kind === "peers"),
+    harness.gossip.flat().filter(({ kind }) => kind === "peers"),
     [
       { kind: "peers", addresses: ["10.0.0.1", "10.0.0.2", "10.0.0.3"] },
       { kind: "peers", addresses: ["10.0.0.1", "10.0.0.2"] },
@@ -93,96 +95,99 @@ test("gossip gets the addresses of the speaker Pods", async (t) => {
 })
 
 test("without gossip every node is a candidate, at once", async (t) => {
-  const it = await speaker({ gossip: "off" })
-  await it.change((cluster) => {
+  const harness = await speaker({ gossip: "off" })
+  await harness.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     put(cluster, "mail", "192.0.2.12")
   })
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
-  t.is(it.gossip.length, 0)
+  t.deepEqual(harness.addresses(), ["192.0.2.10"])
+  t.is(harness.gossip.length, 0)
 })
 
 test("the successor's table has the address when the members message has been handled", async (t) => {
-  const it = await announcing()
-  await it.members("alpha", "bravo", member("charlie"))
-  const before = it.layer2.flat().length
-  await it.members(member("alpha", "dead"), "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
-  t.is(it.layer2.flat().length, before + 1, "one table, and nothing else")
-  t.is(eventMessages(it, "dns").at(-1), assigned("layer2"))
+  const speaker = await announcing()
+  await speaker.members("alpha", "bravo", member("charlie"))
+  const before = speaker.layer2.flat().length
+  await speaker.members(member("alpha", "dead"), "bravo", "charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
+  t.is(speaker.layer2.flat().length, before + 1, "one table, and nothing else")
+  t.is(eventMessages(speaker, "dns").at(-1), assigned("layer2"))
 })
 
 test("a suspect member stays the leader", async (t) => {
-  const it = await announcing()
-  const before = it.layer2.flat().length
-  await it.members(member("alpha", "suspect"), "bravo", "charlie")
-  t.is(it.layer2.flat().length, before)
+  const speaker = await announcing()
+  const before = speaker.layer2.flat().length
+  await speaker.members(member("alpha", "suspect"), "bravo", "charlie")
+  t.is(speaker.layer2.flat().length, before)
 })
 
 test("an update without a change sends nothing", async (t) => {
-  const it = await announcing()
-  const [layer2, bgp, events] = [it.layer2.flat().length, it.bgp.flat().length, it.cluster.events.length]
-  await it.members("alpha", "bravo", "charlie")
-  await it.change((cluster) => {
+  const speaker = await announcing()
+  const [layer2, bgp, events] = [speaker.layer2.flat().length, speaker.bgp.flat().length, speaker.cluster.events.length]
+  await speaker.members("alpha", "bravo", "charlie")
+  await speaker.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     put(cluster, "mail", "192.0.2.12")
     cluster.configure(plain)
     cluster.putNode(node("alpha"))
     cluster.putService(service({ key: "kube-system/dns", type: "ClusterIP", ingress: [] }))
   })
-  await it.pass(60_000)
-  t.deepEqual([it.layer2.flat().length, it.bgp.flat().length, it.cluster.events.length], [layer2, bgp, events])
+  await speaker.pass(60_000)
+  t.deepEqual(
+    [speaker.layer2.flat().length, speaker.bgp.flat().length, speaker.cluster.events.length],
+    [layer2, bgp, events],
+  )
 })
 
 test("an announcement is withdrawn while its endpoints are not ready", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) =>
+  const speaker = await announcing()
+  await speaker.change((cluster) =>
     cluster.putEndpoints({
       key: "default/web",
       endpoints: [{ addresses: ["10.244.0.1"], nodeName: "alpha", ready: false, serving: false }],
     }),
   )
-  t.deepEqual(it.addresses(), ["192.0.2.11"])
-  t.deepEqual(prefixes(it), [all.toSpliced(1, 1)])
+  t.deepEqual(speaker.addresses(), ["192.0.2.11"])
+  t.deepEqual(prefixes(speaker), [all.toSpliced(1, 1)])
   t.deepEqual(
-    it
+    speaker
       .logged("withdrawing service announcement")
       .map(({ event, service, reason, ip, protocol }) => [event, service, reason, ip, protocol]),
     [["serviceWithdrawn", "default/web", "notOwner", ["192.0.2.10"], "layer2"]],
   )
-  await it.change((cluster) => cluster.putEndpoints(endpoints("alpha")))
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
-  t.deepEqual(prefixes(it), [all])
+  await speaker.change((cluster) => cluster.putEndpoints(endpoints("alpha")))
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
+  t.deepEqual(prefixes(speaker), [all])
 })
 
 test("missing endpoints count as not ready", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) => cluster.putEndpoints({ key: "default/web", endpoints: [] }))
-  t.deepEqual(it.addresses(), ["192.0.2.11"])
+  const speaker = await announcing()
+  await speaker.change((cluster) => cluster.putEndpoints({ key: "default/web", endpoints: [] }))
+  t.deepEqual(speaker.addresses(), ["192.0.2.11"])
 })
 
 test("externalTrafficPolicy Local follows the endpoints", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   const local = { externalTrafficPolicy: "Local" }
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10", local))
-  t.deepEqual(it.addresses(), ["192.0.2.11"], "the endpoint is on alpha")
-  t.deepEqual(prefixes(it), [all.toSpliced(1, 1)])
-  t.is(it.logged("withdrawing service announcement").at(-1)?.["reason"], "notOwner")
-  await it.change((cluster) => cluster.putEndpoints(endpoints("bravo", "charlie")))
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
-  t.deepEqual(prefixes(it), [all])
+  await speaker.change((cluster) => put(cluster, "web", "192.0.2.10", local))
+  t.deepEqual(speaker.addresses(), ["192.0.2.11"], "the endpoint is on alpha")
+  t.deepEqual(prefixes(speaker), [all.toSpliced(1, 1)])
+  t.is(speaker.logged("withdrawing service announcement").at(-1)?.["reason"], "notOwner")
+  await speaker.change((cluster) => cluster.putEndpoints(endpoints("bravo", "charlie")))
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
+  t.deepEqual(prefixes(speaker), [all])
 })
 
 test("no withdrawal is logged while one protocol still announces", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [] }))
-  t.deepEqual(it.table(), [])
-  t.deepEqual(prefixes(it), [all])
-  t.deepEqual(it.logged("withdrawing service announcement"), [])
-  await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [], bgpAdvertisements: [] }))
-  t.deepEqual(prefixes(it), [["router"]])
+  const speaker = await announcing()
+  await speaker.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [] }))
+  t.deepEqual(speaker.table(), [])
+  t.deepEqual(prefixes(speaker), [all])
+  t.deepEqual(speaker.logged("withdrawing service announcement"), [])
+  await speaker.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [], bgpAdvertisements: [] }))
+  t.deepEqual(prefixes(speaker), [["router"]])
   t.deepEqual(
-    it
+    speaker
       .logged("withdrawing service announcement")
       .map(({ service, reason }) => `${String(service)} ${String(reason)}`)
       .toSorted(),
@@ -191,104 +196,104 @@ test("no withdrawal is logged while one protocol still announces", async (t) => 
 })
 
 test("an address change is withdrawn and announced in one table", async (t) => {
-  const it = await announcing()
-  const before = it.layer2.flat().length
-  await it.change((cluster) => put(cluster, "web", "192.0.2.20"))
-  t.deepEqual(it.logged("withdrawing service announcement").at(-1)?.["reason"], "loadBalancerIPChanged")
-  t.deepEqual(prefixes(it)?.[0]?.includes("192.0.2.20/32"), true)
-  t.true(it.layer2.flat().length <= before + 1)
-  t.false(it.addresses()?.includes("192.0.2.10"))
+  const speaker = await announcing()
+  const before = speaker.layer2.flat().length
+  await speaker.change((cluster) => put(cluster, "web", "192.0.2.20"))
+  t.deepEqual(speaker.logged("withdrawing service announcement").at(-1)?.["reason"], "loadBalancerIPChanged")
+  t.deepEqual(prefixes(speaker)?.[0]?.includes("192.0.2.20/32"), true)
+  t.true(speaker.layer2.flat().length <= before + 1)
+  t.false(speaker.addresses()?.includes("192.0.2.10"))
 })
 
-const ends: readonly (readonly [string, string, (it: Speaker) => Promise<void>])[] = [
-  ["deleted", "serviceDeleted", (it) => it.change((cluster) => cluster.deleteService("default/web"))],
+const ends: readonly (readonly [string, string, (speaker: Speaker) => Promise<void>])[] = [
+  ["deleted", "serviceDeleted", (speaker) => speaker.change((cluster) => cluster.deleteService("default/web"))],
   [
     "type changed",
     "notLoadBalancer",
-    (it) => it.change((cluster) => put(cluster, "web", "192.0.2.10", { type: "ClusterIP" })),
+    (speaker) => speaker.change((cluster) => put(cluster, "web", "192.0.2.10", { type: "ClusterIP" })),
   ],
   [
     "address taken away",
     "noIPAllocated",
-    (it) => it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] })),
+    (speaker) => speaker.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] })),
   ],
   [
     "not an address",
     "invalidIP",
-    (it) => it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [{ ip: "" }] })),
+    (speaker) => speaker.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [{ ip: "" }] })),
   ],
-  ["address of no pool", "ipNotAllowed", (it) => it.change((cluster) => put(cluster, "web", "198.51.100.1"))],
+  ["address of no pool", "ipNotAllowed", (speaker) => speaker.change((cluster) => put(cluster, "web", "198.51.100.1"))],
 ]
 
 for (const [name, reason, end] of ends) {
   test(`${name}: withdrawn because of ${reason}`, async (t) => {
-    const it = await announcing()
-    await end(it)
+    const speaker = await announcing()
+    await end(speaker)
     t.deepEqual(
-      it.logged("withdrawing service announcement").map(({ reason }) => reason),
+      speaker.logged("withdrawing service announcement").map(({ reason }) => reason),
       [reason],
     )
-    t.deepEqual(it.addresses(), ["192.0.2.11"])
-    t.deepEqual(prefixes(it), [all.toSpliced(1, 1)])
+    t.deepEqual(speaker.addresses(), ["192.0.2.11"])
+    t.deepEqual(prefixes(speaker), [all.toSpliced(1, 1)])
   })
 }
 
 test("a deleted Service leaves no actor behind, and may come back", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) => cluster.deleteService("default/web"))
-  t.false(await it.system.kill("/speaker/announcer/default~web"))
-  await it.change((cluster) => {
+  const speaker = await announcing()
+  await speaker.change((cluster) => cluster.deleteService("default/web"))
+  t.false(await speaker.system.kill("/speaker/announcer/default~web"))
+  await speaker.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     cluster.deleteService("default/web")
     put(cluster, "web", "192.0.2.10")
   })
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
 })
 
 test("Services of another class are ignored", async (t) => {
-  const it = await speaker({ loadBalancerClass: "ours" })
-  await it.change((cluster) => {
+  const harness = await speaker({ loadBalancerClass: "ours" })
+  await harness.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     put(cluster, "api", "192.0.2.11", { loadBalancerClass: "ours" })
   })
-  await it.members("alpha", "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.11"])
+  await harness.members("alpha", "bravo", "charlie")
+  t.deepEqual(harness.addresses(), ["192.0.2.11"])
 })
 
 test("a shared address is answered on the interfaces of both Services until the last one is deleted", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   const share = { annotations: { "metallb.io/allow-shared-ip": "key" } }
-  await it.change((cluster) => {
+  await speaker.change((cluster) => {
     put(cluster, "web", "192.0.2.10", share)
     put(cluster, "web-udp", "192.0.2.10", share)
     cluster.configure({ ...plain, l2Advertisements: [l2Named("l2", { interfaces: ["eth1", "eth0"] })] })
   })
-  t.deepEqual(it.table()?.[0], { ip: "192.0.2.10", interfaces: ["eth0", "eth1"] })
-  await it.change((cluster) => cluster.deleteService("default/web"))
-  t.true(it.addresses()?.includes("192.0.2.10"))
-  await it.change((cluster) => cluster.deleteService("default/web-udp"))
-  t.false(it.addresses()?.includes("192.0.2.10"))
+  t.deepEqual(speaker.table()?.[0], { ip: "192.0.2.10", interfaces: ["eth0", "eth1"] })
+  await speaker.change((cluster) => cluster.deleteService("default/web"))
+  t.true(speaker.addresses()?.includes("192.0.2.10"))
+  await speaker.change((cluster) => cluster.deleteService("default/web-udp"))
+  t.false(speaker.addresses()?.includes("192.0.2.10"))
 })
 
 test("missing selected interfaces give an Event and a nominal announcement without a table entry", async (t) => {
-  const it = await announcing()
-  await it.layer2Report({ interfaces: ["eth0"] })
-  await it.change((cluster) =>
+  const speaker = await announcing()
+  await speaker.layer2Report({ interfaces: ["eth0"] })
+  await speaker.change((cluster) =>
     cluster.configure({ ...plain, l2Advertisements: [l2Named("l2", { interfaces: ["eth7"] })] }),
   )
-  t.deepEqual(it.addresses(), [])
-  t.deepEqual(eventMessages(it, "web").slice(-2), [
+  t.deepEqual(speaker.addresses(), [])
+  t.deepEqual(eventMessages(speaker, "web").slice(-2), [
     assigned("layer2"),
     `announceFailed: the interfaces specified by LB IP "192.0.2.10" doesn't exist in assigned node "charlie" with protocol "layer2"`,
   ])
-  const { services } = await it.status()
+  const { services } = await speaker.status()
   t.is(services.find(({ key }) => key === "default/web")?.layer2.announced, true)
-  await it.layer2Report({ interfaces: ["eth0", "eth7"] })
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "it came")
+  await speaker.layer2Report({ interfaces: ["eth0", "eth7"] })
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"], "it came")
 })
 
 test("a peer gets a session only once the node's labels match its selector", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   const rack = peerNamed("rack", {
     myASN: 64500,
     peerASN: 64502,
@@ -296,63 +301,63 @@ test("a peer gets a session only once the node's labels match its selector", asy
     password: "hush",
     nodeSelectors: [{ matchLabels: { rack: "b" } }],
   })
-  await it.change((cluster) => cluster.configure({ ...plain, peers: [...plain.peers, rack] }))
-  t.deepEqual(prefixes(it), [all])
-  await it.change((cluster) => cluster.putNode(node("charlie", { labels: { rack: "b" } })))
-  t.deepEqual(prefixes(it), [["rack", ...all.slice(1)], all], "a new session has the routes at once")
-  t.false(JSON.stringify([it.lines, await it.status(), await it.metrics()]).includes("hush"))
+  await speaker.change((cluster) => cluster.configure({ ...plain, peers: [...plain.peers, rack] }))
+  t.deepEqual(prefixes(speaker), [all])
+  await speaker.change((cluster) => cluster.putNode(node("charlie", { labels: { rack: "b" } })))
+  t.deepEqual(prefixes(speaker), [["rack", ...all.slice(1)], all], "a new session has the routes at once")
+  t.false(JSON.stringify([speaker.lines, await speaker.status(), await speaker.metrics()]).includes("hush"))
 })
 
 test("an invalid configuration changes nothing and is reported as stale", async (t) => {
-  const it = await announcing()
-  const [layer2, bgp] = [it.layer2.flat().length, it.bgp.flat().length]
-  await it.change((cluster) =>
+  const speaker = await announcing()
+  const [layer2, bgp] = [speaker.layer2.flat().length, speaker.bgp.flat().length]
+  await speaker.change((cluster) =>
     cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["192.0.2.0/33"] })] }),
   )
-  t.deepEqual([it.layer2.flat().length, it.bgp.flat().length], [layer2, bgp])
-  t.is(it.logged("failed to parse the configuration").length, 1)
-  const { configuration } = await it.status()
+  t.deepEqual([speaker.layer2.flat().length, speaker.bgp.flat().length], [layer2, bgp])
+  t.is(speaker.logged("failed to parse the configuration").length, 1)
+  const { configuration } = await speaker.status()
   t.like(configuration, { loaded: true, stale: true })
   t.regex(configuration.errors[0] ?? "", /IPAddressPool first/)
-  t.like(await it.metrics(), { isConfigurationStale: true, isConfigurationLoaded: true, updateErrors: 0 })
+  t.like(await speaker.metrics(), { isConfigurationStale: true, isConfigurationLoaded: true, updateErrors: 0 })
 
-  await it.change((cluster) => put(cluster, "new", "192.0.2.20"))
-  t.true(prefixes(it)?.[0]?.includes("192.0.2.20/32"), "the last valid one goes on deciding")
-  await it.change((cluster) => cluster.configure(plain))
-  t.false((await it.status()).configuration.stale)
+  await speaker.change((cluster) => put(cluster, "new", "192.0.2.20"))
+  t.true(prefixes(speaker)?.[0]?.includes("192.0.2.20/32"), "the last valid one goes on deciding")
+  await speaker.change((cluster) => cluster.configure(plain))
+  t.false((await speaker.status()).configuration.stale)
 })
 
 test("a configuration without the pool of an announced Service is held back until the Service is elsewhere", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) => {
+  const speaker = await announcing()
+  await speaker.change((cluster) => {
     for (const name of ["api", "mail", "dns"]) cluster.deleteService(`default/${name}`)
   })
   const moved = { ...plain, pools: [poolNamed("second", { addresses: ["198.51.100.0/24"] })] }
-  await it.change((cluster) => cluster.configure(moved))
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  await speaker.change((cluster) => cluster.configure(moved))
+  t.deepEqual(speaker.addresses(), ["192.0.2.10"])
   t.deepEqual(
-    it.logged("new configuration rejected").map(({ op, error }) => [op, error]),
+    speaker.logged("new configuration rejected").map(({ op, error }) => [op, error]),
     [["setConfig", "service has no configuration under new config"]],
   )
-  t.true((await it.metrics()).isConfigurationStale)
+  t.true((await speaker.metrics()).isConfigurationStale)
 
-  await it.change((cluster) => put(cluster, "web", "198.51.100.1"))
-  t.false((await it.metrics()).isConfigurationStale)
-  t.deepEqual(prefixes(it), [["router", "198.51.100.1/32"]])
+  await speaker.change((cluster) => put(cluster, "web", "198.51.100.1"))
+  t.false((await speaker.metrics()).isConfigurationStale)
+  t.deepEqual(prefixes(speaker), [["router", "198.51.100.1/32"]])
 })
 
 test("a problem is logged once, with MetalLB's message", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   const web = { labels: { app: "web" }, annotations: { "metallb.io/allow-shared-ip": "key" } }
   const selective = l2Named("l2", { serviceSelectors: [{ matchLabels: { app: "web" } }] })
-  await it.change((cluster) => {
+  await speaker.change((cluster) => {
     cluster.configure({ ...plain, l2Advertisements: [selective] })
     put(cluster, "web", "192.0.2.10", web)
     put(cluster, "api", "192.0.2.11", { ingress: [{ ip: "" }] })
   })
-  await it.change((cluster) => cluster.putNode(node("charlie", { networkUnavailable: true })))
-  await it.members("alpha", "bravo", member("charlie"), "delta")
-  const warnings = it.lines.filter(({ level }) => level === "warn" || level === "error")
+  await speaker.change((cluster) => cluster.putNode(node("charlie", { networkUnavailable: true })))
+  await speaker.members("alpha", "bravo", member("charlie"), "delta")
+  const warnings = speaker.lines.filter(({ level }) => level === "warn" || level === "error")
   const of = (service: string) =>
     warnings
       .filter(({ fields }) => fields["service"] === service)
@@ -368,20 +373,21 @@ test("a problem is logged once, with MetalLB's message", async (t) => {
 })
 
 test("during an API server outage nothing moves, and elections continue", async (t) => {
-  const it = await announcing()
-  const layer2 = it.layer2.flat().length
-  await it.change((cluster) => cluster.disconnect("connection refused"))
-  await it.pass(3_600_000)
-  t.is(it.layer2.flat().length, layer2)
-  t.deepEqual((await it.status()).connection, { connected: false, reason: "connection refused" })
-  await it.members(member("alpha", "left"), "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
+  const speaker = await announcing()
+  const layer2 = speaker.layer2.flat().length
+  await speaker.change((cluster) => cluster.disconnect("connection refused"))
+  await speaker.pass(3_600_000)
+  t.is(speaker.layer2.flat().length, layer2)
+  t.deepEqual((await speaker.status()).connection, { connected: false, reason: "connection refused" })
+  await speaker.members(member("alpha", "left"), "bravo", "charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.13"])
 })
 
 /** All tables and route sets that any incarnation of a thread received after the first full one. */
-const tables = (it: Speaker) => it.layer2.flatMap(tablesAfter).map(({ entries }) => entries.map(({ ip }) => ip))
-const routes = (it: Speaker) =>
-  it.bgp
+const tables = (speaker: Speaker) =>
+  speaker.layer2.flatMap(tablesAfter).map(({ entries }) => entries.map(({ ip }) => ip))
+const routes = (speaker: Speaker) =>
+  speaker.bgp
     .flatMap(peersAfter)
     .map((peers) => peers.map(({ name, routes }) => [name, ...routes.flatMap((group) => group.prefixes)]))
 
@@ -399,15 +405,15 @@ const paths = [
 
 for (const path of paths) {
   test(`after a crash of ${path}, no update to the threads omits an announced address`, async (t) => {
-    const it = await announcing()
-    const [before, routesBefore] = [tables(it).length, routes(it).length]
-    await it.kill(path)
-    await it.members("alpha", "bravo", "charlie")
-    const [newTables, routesAfter] = [tables(it).slice(before), routes(it).slice(routesBefore)]
+    const speaker = await announcing()
+    const [before, routesBefore] = [tables(speaker).length, routes(speaker).length]
+    await speaker.kill(path)
+    await speaker.members("alpha", "bravo", "charlie")
+    const [newTables, routesAfter] = [tables(speaker).slice(before), routes(speaker).slice(routesBefore)]
     for (const table of newTables) t.deepEqual(table, ["192.0.2.10", "192.0.2.11"])
     for (const peers of routesAfter) t.deepEqual(peers, [all])
-    t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "the thread that lives now knows the table")
-    t.deepEqual(prefixes(it), [all])
+    t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"], "the thread that lives now knows the table")
+    t.deepEqual(prefixes(speaker), [all])
 
     const expected = {
       layer2: path.endsWith("/layer2") || path.endsWith("/announcer") ? 1 : 0,
@@ -415,15 +421,19 @@ for (const path of paths) {
     }
     t.deepEqual({ layer2: newTables.length, bgp: routesAfter.length }, expected)
     t.deepEqual(
-      [it.gossip.length, it.layer2.length, it.bgp.length],
+      [speaker.gossip.length, speaker.layer2.length, speaker.bgp.length],
       ["cluster", "layer2", "bgp"].map((thread) => (path.endsWith(`/${thread}`) ? 2 : 1)),
       "no thread takes another with it",
     )
 
-    const { updates } = await it.metrics()
-    await it.change((cluster) => cluster.deleteService("default/api"))
-    t.deepEqual(it.addresses(), ["192.0.2.10"], "and it goes on working")
-    t.is((await it.metrics()).updates, updates + 1, "each fact is delivered once, so no second watch was left behind")
+    const { updates } = await speaker.metrics()
+    await speaker.change((cluster) => cluster.deleteService("default/api"))
+    t.deepEqual(speaker.addresses(), ["192.0.2.10"], "and it goes on working")
+    t.is(
+      (await speaker.metrics()).updates,
+      updates + 1,
+      "each fact is delivered once, so no second watch was left behind",
+    )
   })
 }
 
@@ -434,189 +444,192 @@ for (const [what, error] of [
   test(`repeated crashes of the actor for ${what} do not delay a take-over`, async (t) => {
     const late: number[] = []
     for (let offsetMs = 0; offsetMs < 6_000; offsetMs += 1_200) {
-      const it = await speaker()
-      it.cluster[error] = () => {
+      const harness = await speaker()
+      harness.cluster[error] = () => {
         throw new TypeError("by the test")
       }
-      await it.change((cluster) => {
+      await harness.change((cluster) => {
         put(cluster, "web", "192.0.2.10")
         put(cluster, "dns", "192.0.2.13")
       })
-      await it.members("alpha", "bravo", "charlie")
-      await it.pass(30_000 + offsetMs)
-      t.false(it.addresses()?.includes("192.0.2.13"), "alpha leads it")
+      await harness.members("alpha", "bravo", "charlie")
+      await harness.pass(30_000 + offsetMs)
+      t.false(harness.addresses()?.includes("192.0.2.13"), "alpha leads it")
       // The BGP thread reports continuously, as it does when sessions flap.
-      await it.bgpReport({ kind: "bgp-report", sessions: [] })
-      await it.members(member("alpha", "dead"), "bravo", "charlie")
+      await harness.bgpReport({ kind: "bgp-report", sessions: [] })
+      await harness.members(member("alpha", "dead"), "bravo", "charlie")
       let ms = 0
-      for (; !it.addresses()?.includes("192.0.2.13"); ms += 20) await it.pass(20)
+      for (; !harness.addresses()?.includes("192.0.2.13"); ms += 20) await harness.pass(20)
       late.push(ms)
-      t.true(it.system.counters().restarts > 3, "it did crash")
-      await it.system.stop()
+      t.true(harness.system.counters().restarts > 3, "it did crash")
+      await harness.system.stop()
     }
     t.deepEqual(late, [0, 0, 0, 0, 0])
   })
 }
 
 test("repeated kills of the BGP thread do not delay a take-over", async (t) => {
-  const it = await speaker()
-  await it.change((cluster) => put(cluster, "dns", "192.0.2.13"))
-  await it.members("alpha", "bravo", "charlie")
-  await it.pass(30_000)
+  const harness = await speaker()
+  await harness.change((cluster) => put(cluster, "dns", "192.0.2.13"))
+  await harness.members("alpha", "bravo", "charlie")
+  await harness.pass(30_000)
   for (let incarnation = 0; incarnation < 5; incarnation++) {
-    await it.kill("/speaker/bgp")
-    await it.pass(700)
+    await harness.kill("/speaker/bgp")
+    await harness.pass(700)
   }
-  t.true(it.bgp.length > 5, "it restarted each time")
-  t.false(it.addresses()?.includes("192.0.2.13"), "alpha leads it")
-  await it.kill("/speaker/bgp")
-  await it.members(member("alpha", "dead"), "bravo", "charlie")
-  t.true(it.addresses()?.includes("192.0.2.13"))
+  t.true(harness.bgp.length > 5, "it restarted each time")
+  t.false(harness.addresses()?.includes("192.0.2.13"), "alpha leads it")
+  await harness.kill("/speaker/bgp")
+  await harness.members(member("alpha", "dead"), "bravo", "charlie")
+  t.true(harness.addresses()?.includes("192.0.2.13"))
 })
 
 test("a speaker joins the ring only when it is ready to announce", async (t) => {
   const broken = { ...plain, pools: [poolNamed("first", { addresses: ["192.0.2.0/33"] })] }
-  const it = await speaker({
+  const harness = await speaker({
     before(cluster) {
       cluster.configure(broken)
       put(cluster, "web", "192.0.2.10")
     },
   })
-  const joined = () => it.gossip.at(-1)?.some(({ kind }) => kind === "peers")
-  await it.pass(10_000)
+  const joined = () => harness.gossip.at(-1)?.some(({ kind }) => kind === "peers")
+  await harness.pass(10_000)
   t.false(joined(), "MetalLB's speakers would leave their addresses to this one, which announces nothing")
   const reason = "this speaker has not joined all other speakers yet; waiting for"
-  t.is(it.logged(`${reason} a valid configuration`).length, 1)
+  t.is(harness.logged(`${reason} a valid configuration`).length, 1)
   t.regex(
-    summarizeChecks(checkSpeakers([await it.status()])).failed.join(),
+    summarizeChecks(checkSpeakers([await harness.status()])).failed.join(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
   )
-  await it.change((cluster) => cluster.configure(plain))
+  await harness.change((cluster) => cluster.configure(plain))
   t.true(joined())
-  t.is(it.addresses(), undefined, "alone, it does not take everything for its own")
-  await it.members("alpha", "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10"])
+  t.is(harness.addresses(), undefined, "alone, it does not take everything for its own")
+  await harness.members("alpha", "bravo", "charlie")
+  t.deepEqual(harness.addresses(), ["192.0.2.10"])
 })
 
 test("a speaker logs unreachable speakers once, until it reaches them", async (t) => {
-  const it = await speaker({
+  const harness = await speaker({
     before(cluster) {
       cluster.configure(plain)
       cluster.putSpeakerPods(pods("10.0.0.1", "10.0.0.2", "10.0.0.3"))
     },
   })
-  await it.members("alpha", "charlie")
-  await it.pass(60_000)
-  t.is(it.logged("this speaker has not joined all other speakers yet; waiting for a reply from 10.0.0.2").length, 1)
-  const shown = async () => summarizeChecks(checkSpeakers([await it.status()])).failed.join()
+  await harness.members("alpha", "charlie")
+  await harness.pass(60_000)
+  t.is(
+    harness.logged("this speaker has not joined all other speakers yet; waiting for a reply from 10.0.0.2").length,
+    1,
+  )
+  const shown = async () => summarizeChecks(checkSpeakers([await harness.status()])).failed.join()
   t.regex(
     await shown(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a reply from 10\.0\.0\.2$/m,
   )
-  await it.members("alpha", "bravo", "charlie")
+  await harness.members("alpha", "bravo", "charlie")
   t.is(await shown(), "")
 })
 
 test("the BGP thread runs only while there is a BGPPeer for this node", async (t) => {
-  const it = await speaker()
-  await it.members("alpha", "bravo", "charlie")
+  const harness = await speaker()
+  await harness.members("alpha", "bravo", "charlie")
   const threads = async () =>
-    (await it.system.snapshot()).children.flatMap(({ children }) => children).map(({ path }) => path)
+    (await harness.system.snapshot()).children.flatMap(({ children }) => children).map(({ path }) => path)
   t.true((await threads()).includes("/speaker/bgp"))
   t.false((await threads()).includes("/speaker/bfd"), "no peer has a BFD profile")
-  await it.change((cluster) => cluster.configure({ ...plain, peers: [] }))
-  t.deepEqual(it.peers(), [], "the session is closed first")
-  await it.pass(61_000)
+  await harness.change((cluster) => cluster.configure({ ...plain, peers: [] }))
+  t.deepEqual(harness.peers(), [], "the session is closed first")
+  await harness.pass(61_000)
   t.false((await threads()).includes("/speaker/bgp"))
-  await it.change((cluster) => cluster.configure(plain))
-  t.is(it.peers()?.length, 1, "a new thread gets the full state")
+  await harness.change((cluster) => cluster.configure(plain))
+  t.is(harness.peers()?.length, 1, "a new thread gets the full state")
 })
 
 test("a restarted Service actor repeats no Event", async (t) => {
-  const it = await announcing()
-  const events = it.cluster.events.length
-  await it.kill("/speaker/announcer/default~web")
-  t.is(it.cluster.events.length, events)
+  const speaker = await announcing()
+  const events = speaker.cluster.events.length
+  await speaker.kill("/speaker/announcer/default~web")
+  t.is(speaker.cluster.events.length, events)
 })
 
 test("a Service change during its actor's restart is applied", async (t) => {
-  const it = await announcing()
-  await it.system.kill("/speaker/announcer/default~web")
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"], "no decision has been made yet")
-  await it.pass(1000)
-  t.deepEqual(it.addresses(), ["192.0.2.11"])
+  const speaker = await announcing()
+  await speaker.system.kill("/speaker/announcer/default~web")
+  await speaker.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"], "no decision has been made yet")
+  await speaker.pass(1000)
+  t.deepEqual(speaker.addresses(), ["192.0.2.11"])
 })
 
 test("the member list of restarted gossip is accepted once it has the previous speakers", async (t) => {
-  const it = await announcing()
-  const before = tables(it).length
-  await it.kill("/speaker/cluster")
-  await it.members("charlie")
-  await it.members("alpha", "charlie")
-  t.is(tables(it).length, before)
-  await it.members("alpha", member("bravo", "dead"), "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
-  await it.members(member("alpha", "dead"), member("bravo", "dead"), "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"])
+  const speaker = await announcing()
+  const before = tables(speaker).length
+  await speaker.kill("/speaker/cluster")
+  await speaker.members("charlie")
+  await speaker.members("alpha", "charlie")
+  t.is(tables(speaker).length, before)
+  await speaker.members("alpha", member("bravo", "dead"), "charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
+  await speaker.members(member("alpha", "dead"), member("bravo", "dead"), "charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11", "192.0.2.12", "192.0.2.13"])
 })
 
 test("the last valid configuration survives an announcer crash while the current one is invalid", async (t) => {
-  const it = await announcing()
-  await it.change((cluster) =>
+  const speaker = await announcing()
+  await speaker.change((cluster) =>
     cluster.configure({ ...plain, pools: [poolNamed("first", { addresses: ["nonsense"] })] }),
   )
-  await it.kill("/speaker/announcer")
-  await it.members("alpha", "bravo", "charlie")
-  t.deepEqual(it.addresses(), ["192.0.2.10", "192.0.2.11"])
-  t.like((await it.status()).configuration, { loaded: true, stale: true })
-  await it.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
-  t.deepEqual(it.addresses(), ["192.0.2.11"])
+  await speaker.kill("/speaker/announcer")
+  await speaker.members("alpha", "bravo", "charlie")
+  t.deepEqual(speaker.addresses(), ["192.0.2.10", "192.0.2.11"])
+  t.like((await speaker.status()).configuration, { loaded: true, stale: true })
+  await speaker.change((cluster) => put(cluster, "web", "192.0.2.10", { ingress: [] }))
+  t.deepEqual(speaker.addresses(), ["192.0.2.11"])
 })
 
 test("the threads keep their state if the announcer crashes during an API server outage", async (t) => {
-  const it = await announcing()
-  const [layer2, bgp] = [tables(it).length, routes(it).length]
-  it.cluster.disconnect("connection refused")
-  await it.kill("/speaker/announcer")
-  await it.members("alpha", "bravo", "charlie")
-  await it.pass(60_000)
-  t.deepEqual([tables(it).length, routes(it).length], [layer2, bgp])
+  const speaker = await announcing()
+  const [layer2, bgp] = [tables(speaker).length, routes(speaker).length]
+  speaker.cluster.disconnect("connection refused")
+  await speaker.kill("/speaker/announcer")
+  await speaker.members("alpha", "bravo", "charlie")
+  await speaker.pass(60_000)
+  t.deepEqual([tables(speaker).length, routes(speaker).length], [layer2, bgp])
 })
 
 test("the threads recover their state if they crash after the announcer during an API server outage", async (t) => {
-  const it = await announcing()
-  const [before, peers] = [it.addresses(), prefixes(it)]
-  it.cluster.disconnect("connection refused")
-  await it.kill("/speaker/announcer")
-  await it.members("alpha", "bravo", "charlie")
-  const [layer2, bgp] = [tables(it).length, routes(it).length]
-  await it.kill("/speaker/layer2")
-  await it.kill("/speaker/bgp")
-  await it.pass(1000)
-  t.deepEqual([tables(it).length, routes(it).length], [layer2 + 1, bgp + 1])
-  t.deepEqual([it.addresses(), prefixes(it)], [before, peers])
-  await it.kill("/speaker/announcer")
-  await it.kill("/speaker/layer2")
-  await it.pass(1000)
-  t.deepEqual(it.addresses(), before)
-  t.is(tables(it).length, layer2 + 2)
+  const speaker = await announcing()
+  const [before, peers] = [speaker.addresses(), prefixes(speaker)]
+  speaker.cluster.disconnect("connection refused")
+  await speaker.kill("/speaker/announcer")
+  await speaker.members("alpha", "bravo", "charlie")
+  const [layer2, bgp] = [tables(speaker).length, routes(speaker).length]
+  await speaker.kill("/speaker/layer2")
+  await speaker.kill("/speaker/bgp")
+  await speaker.pass(1000)
+  t.deepEqual([tables(speaker).length, routes(speaker).length], [layer2 + 1, bgp + 1])
+  t.deepEqual([speaker.addresses(), prefixes(speaker)], [before, peers])
+  await speaker.kill("/speaker/announcer")
+  await speaker.kill("/speaker/layer2")
+  await speaker.pass(1000)
+  t.deepEqual(speaker.addresses(), before)
+  t.is(tables(speaker).length, layer2 + 2)
 })
 
 test("objects deleted during a watch outage are removed at the next sync", async (t) => {
-  const it = await announcing()
-  await it.system.kill("/speaker/api")
-  it.cluster.endpoints.delete("default/web")
-  it.cluster.deleteService("default/api")
-  await it.pass(1000)
-  t.deepEqual(it.addresses(), [])
-  t.deepEqual(prefixes(it), [["router", "192.0.2.12/32", "192.0.2.13/32"]])
+  const speaker = await announcing()
+  await speaker.system.kill("/speaker/api")
+  speaker.cluster.endpoints.delete("default/web")
+  speaker.cluster.deleteService("default/api")
+  await speaker.pass(1000)
+  t.deepEqual(speaker.addresses(), [])
+  t.deepEqual(prefixes(speaker), [["router", "192.0.2.12/32", "192.0.2.13/32"]])
 })
 
 test("the status has the reasons, and the metrics have the counts", async (t) => {
-  const it = await announcing()
-  await it.layer2Report({ requestsReceived: { "192.0.2.10": 3 }, responsesSent: { "192.0.2.10": 2 } })
-  const status = await it.status()
+  const speaker = await announcing()
+  await speaker.layer2Report({ requestsReceived: { "192.0.2.10": 3 }, responsesSent: { "192.0.2.10": 2 } })
+  const status = await speaker.status()
   t.deepEqual(structuredClone(status), status, "plain data")
   const [mail, web] = ["default/mail", "default/web"].map((key) =>
     status.services.find((service) => service.key === key),
@@ -625,7 +638,7 @@ test("the status has the reasons, and the metrics have the counts", async (t) =>
   t.like(mail?.layer2, { announced: false, withheld: "notOwner", leader: "bravo" })
   t.like(web?.layer2, { announced: true, interfaces: "all", leader: "charlie" })
   t.deepEqual(web?.bgp.reasons, ["192.0.2.10/32 through bgp"])
-  const { announced, layer2, isConfigurationLoaded } = await it.metrics()
+  const { announced, layer2, isConfigurationLoaded } = await speaker.metrics()
   t.deepEqual(
     announced.filter(({ service }) => service === "default/web"),
     [
@@ -638,39 +651,39 @@ test("the status has the reasons, and the metrics have the counts", async (t) =>
 })
 
 test("at shutdown, gossip leaves, BGP closes, and the table stays unchanged", async (t) => {
-  const it = await announcing()
-  const layer2 = it.layer2.flat().length
-  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
-    it.root,
+  const speaker = await announcing()
+  const layer2 = speaker.layer2.flat().length
+  const response = speaker.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+    speaker.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     5000,
   )
-  await it.pass(250)
+  await speaker.pass(250)
   t.deepEqual(await response, { ok: true, value: { kind: "shut-down" } })
-  t.is(it.gossip.flat().at(-1)?.kind, "leave")
-  t.is(it.bgp.flat().at(-1)?.kind, "shutdown")
-  await it.pass(60_000)
-  t.deepEqual([it.layer2.flat().length, it.layer2.length], [layer2, 1])
-  await it.system.stop()
+  t.is(speaker.gossip.flat().at(-1)?.kind, "leave")
+  t.is(speaker.bgp.flat().at(-1)?.kind, "shutdown")
+  await speaker.pass(60_000)
+  t.deepEqual([speaker.layer2.flat().length, speaker.layer2.length], [layer2, 1])
+  await speaker.system.stop()
 })
 
 test("a graceful shutdown does not wait for dead actors", async (t) => {
-  const it = await announcing()
-  await it.system.kill("/speaker/cluster")
-  await it.system.kill("/speaker/bgp")
-  const response = it.system.ask<SpeakerMessage, { kind: "shut-down" }>(
-    it.root,
+  const speaker = await announcing()
+  await speaker.system.kill("/speaker/cluster")
+  await speaker.system.kill("/speaker/bgp")
+  const response = speaker.system.ask<SpeakerMessage, { kind: "shut-down" }>(
+    speaker.root,
     (replyTo) => ({ kind: "shutdown", replyTo }),
     300,
   )
-  await it.pass(300)
+  await speaker.pass(300)
   t.true((await response).ok)
 })
 
 test("no Service is lost if the initial list exceeds a default mailbox", async (t) => {
-  const it = await speaker({ gossip: "off" })
+  const harness = await speaker({ gossip: "off" })
   const count = 6_000
-  await it.change((cluster) => {
+  await harness.change((cluster) => {
     cluster.configure({
       ...plain,
       pools: [poolNamed("first", { addresses: ["10.1.0.0/16"] })],
@@ -678,6 +691,6 @@ test("no Service is lost if the initial list exceeds a default mailbox", async (
     })
     for (let i = 0; i < count; i++) put(cluster, `web-${i}`, `10.1.${i >> 8}.${i & 255}`)
   })
-  await it.change((cluster) => cluster.putNode(node("delta")))
-  t.is(it.peers()?.[0]?.routes[0]?.prefixes.length, count)
+  await harness.change((cluster) => cluster.putNode(node("delta")))
+  t.is(harness.peers()?.[0]?.routes[0]?.prefixes.length, count)
 })

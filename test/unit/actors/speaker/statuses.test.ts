@@ -8,55 +8,59 @@ import { member, plain, put, type Speaker, speaker } from "../../../support/spea
 
 /** Returns every desired set of this kind that was sent to the API, in order. Each may be slightly delayed. */
 async function desiredStatuses(
-  it: Speaker,
+  speaker: Speaker,
   kind: DesiredServiceStatuses["kind"],
 ): Promise<Record<string, readonly string[]>[]> {
-  await it.pass(1000)
-  return it.cluster.serviceStatusSets
+  await speaker.pass(1000)
+  return speaker.cluster.serviceStatusSets
     .filter((set) => set.kind === kind && set.nodeName === "charlie")
     .map(({ services }) => Object.fromEntries(services))
 }
 
 async function announcing(): Promise<Speaker> {
-  const it = await speaker()
-  await it.change((cluster) => {
+  const harness = await speaker()
+  await harness.change((cluster) => {
     put(cluster, "web", "192.0.2.10")
     put(cluster, "dns", "192.0.2.13")
   })
-  await it.members("alpha", "bravo", "charlie")
-  return it
+  await harness.members("alpha", "bravo", "charlie")
+  return harness
 }
 
 test("ServiceL2Status has the leader and interfaces, and is written only on changes", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   t.deepEqual(
-    await desiredStatuses(it, "layer2"),
+    await desiredStatuses(speaker, "layer2"),
     [{ "default/web": [] }],
     "all interfaces, and nothing written before gossip was ready",
   )
-  await it.members(member("alpha", "dead"), "bravo", "charlie")
-  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": [], "default/dns": [] }, "moved here")
-  await it.members("alpha", "bravo", "charlie")
-  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": [] }, "and back")
+  await speaker.members(member("alpha", "dead"), "bravo", "charlie")
+  t.deepEqual((await desiredStatuses(speaker, "layer2")).at(-1), { "default/web": [], "default/dns": [] }, "moved here")
+  await speaker.members("alpha", "bravo", "charlie")
+  t.deepEqual((await desiredStatuses(speaker, "layer2")).at(-1), { "default/web": [] }, "and back")
 
   const some = l2Named("l2", { interfaces: ["eth1", "eth0"] })
-  await it.layer2Report({ interfaces: ["eth0"] })
-  await it.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [some] }))
-  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), { "default/web": ["eth0", "eth1"] })
-  const before = (await desiredStatuses(it, "layer2")).length
-  await it.change((cluster) => {
+  await speaker.layer2Report({ interfaces: ["eth0"] })
+  await speaker.change((cluster) => cluster.configure({ ...plain, l2Advertisements: [some] }))
+  t.deepEqual((await desiredStatuses(speaker, "layer2")).at(-1), { "default/web": ["eth0", "eth1"] })
+  const before = (await desiredStatuses(speaker, "layer2")).length
+  await speaker.change((cluster) => {
     put(cluster, "web", "192.0.2.10", { annotations: { other: "thing" } })
     cluster.configure({ ...plain, l2Advertisements: [some], namespaces: [{ name: "new", labels: {} }] })
   })
-  await it.pass(60_000)
-  t.is((await desiredStatuses(it, "layer2")).length, before)
-  await it.layer2Report({ interfaces: ["eth7"] })
-  t.deepEqual((await desiredStatuses(it, "layer2")).at(-1), {}, "none of the interfaces is here: nothing is answered")
+  await speaker.pass(60_000)
+  t.is((await desiredStatuses(speaker, "layer2")).length, before)
+  await speaker.layer2Report({ interfaces: ["eth7"] })
+  t.deepEqual(
+    (await desiredStatuses(speaker, "layer2")).at(-1),
+    {},
+    "none of the interfaces is here: nothing is answered",
+  )
 })
 
 test("ServiceBGPStatus lists the peers that get a prefix of the Service", async (t) => {
-  const it = await announcing()
-  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), { "default/web": ["router"], "default/dns": ["router"] })
+  const speaker = await announcing()
+  t.deepEqual((await desiredStatuses(speaker, "bgp")).at(-1), { "default/web": ["router"], "default/dns": ["router"] })
   const peers = ["tor-b", "tor-a", "away"].map((name, i) =>
     peerNamed(name, {
       myASN: 64500,
@@ -69,43 +73,43 @@ test("ServiceBGPStatus lists the peers that get a prefix of the Service", async 
     bgpNamed("all", { peers: ["tor-b", "away"] }),
     bgpNamed("web", { peers: ["tor-a"], serviceSelectors: [{ matchLabels: { app: "web" } }] }),
   ]
-  await it.change((cluster) => {
+  await speaker.change((cluster) => {
     cluster.changeService("default/web", { labels: { app: "web" } })
     cluster.configure({ ...plain, peers, bgpAdvertisements })
   })
-  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {
+  t.deepEqual((await desiredStatuses(speaker, "bgp")).at(-1), {
     "default/web": ["tor-a", "tor-b"],
     "default/dns": ["tor-b"],
   })
 
-  await it.change((cluster) => put(cluster, "dns", "192.0.2.10"))
+  await speaker.change((cluster) => put(cluster, "dns", "192.0.2.10"))
   const both = ["tor-a", "tor-b"]
   t.deepEqual(
-    (await desiredStatuses(it, "bgp")).at(-1),
+    (await desiredStatuses(speaker, "bgp")).at(-1),
     { "default/web": both, "default/dns": both },
     "they share a prefix",
   )
-  await it.change((cluster) => cluster.configure({ ...plain, peers: [], bgpAdvertisements }))
-  t.deepEqual((await desiredStatuses(it, "bgp")).at(-1), {}, "there is no peer to advertise to")
+  await speaker.change((cluster) => cluster.configure({ ...plain, peers: [], bgpAdvertisements }))
+  t.deepEqual((await desiredStatuses(speaker, "bgp")).at(-1), {}, "there is no peer to advertise to")
 })
 
 test("a restarted announcer deletes no status object", async (t) => {
-  const it = await announcing()
-  await it.pass(1000)
-  const before = it.cluster.serviceStatusSets.length
-  await it.kill("/speaker/announcer")
-  await it.members("alpha", "bravo", "charlie")
-  await it.pass(1000)
-  t.is(it.cluster.serviceStatusSets.length, before)
+  const speaker = await announcing()
+  await speaker.pass(1000)
+  const before = speaker.cluster.serviceStatusSets.length
+  await speaker.kill("/speaker/announcer")
+  await speaker.members("alpha", "bravo", "charlie")
+  await speaker.pass(1000)
+  t.is(speaker.cluster.serviceStatusSets.length, before)
 })
 
 test("a restarted reports actor first writes the full set", async (t) => {
-  const it = await announcing()
-  await it.pass(1000)
-  const before = it.cluster.serviceStatusSets.length
-  await it.kill("/speaker/reports")
-  await it.pass(1000)
-  const after = it.cluster.serviceStatusSets.slice(before)
+  const speaker = await announcing()
+  await speaker.pass(1000)
+  const before = speaker.cluster.serviceStatusSets.length
+  await speaker.kill("/speaker/reports")
+  await speaker.pass(1000)
+  const after = speaker.cluster.serviceStatusSets.slice(before)
   t.deepEqual(
     after.map(({ kind, services }) => [kind, [...services.keys()]]),
     [
@@ -116,8 +120,8 @@ test("a restarted reports actor first writes the full set", async (t) => {
 })
 
 test("the ConfigurationState lists all configuration errors", async (t) => {
-  const it = await announcing()
-  const report = () => it.cluster.configurationReports.get("speaker-charlie")
+  const speaker = await announcing()
+  const report = () => speaker.cluster.configurationReports.get("speaker-charlie")
   const fine = { status: "True", reason: "Reconciled", message: "" } as const
   t.deepEqual(report(), { component: "speaker", nodeName: "charlie", condition: fine })
   const broken = {
@@ -125,7 +129,7 @@ test("the ConfigurationState lists all configuration errors", async (t) => {
     pools: [poolNamed("first", { addresses: ["192.0.2.0/33"] })],
     peers: [peerNamed("router", { myASN: 0, peerASN: 64501, peerAddress: "10.0.0.254" })],
   }
-  await it.change((cluster) => cluster.configure(broken))
+  await speaker.change((cluster) => cluster.configure(broken))
   t.deepEqual(report()?.condition, {
     status: "False",
     reason: "ConfigurationError",
@@ -134,23 +138,23 @@ test("the ConfigurationState lists all configuration errors", async (t) => {
       'parsing address pool first: invalid CIDR "192.0.2.0/33" in pool "first": invalid CIDR "192.0.2.0/33"',
     ].join("\n"),
   })
-  await it.change((cluster) => cluster.configure(plain))
+  await speaker.change((cluster) => cluster.configure(plain))
   t.deepEqual(report()?.condition, fine)
 
-  await it.change((cluster) => cluster.deleteService("default/dns"))
+  await speaker.change((cluster) => cluster.deleteService("default/dns"))
   const moved = [poolNamed("second", { addresses: ["198.51.100.0/24"] })]
-  await it.change((cluster) => cluster.configure({ ...plain, pools: moved }))
+  await speaker.change((cluster) => cluster.configure({ ...plain, pools: moved }))
   t.is(
     report()?.condition.message,
     "configuration error: default/web: service has no configuration under new config",
     "held back for the sake of a Service",
   )
-  await it.change((cluster) => put(cluster, "web", "198.51.100.1"))
+  await speaker.change((cluster) => put(cluster, "web", "198.51.100.1"))
   t.deepEqual(report()?.condition, fine)
 })
 
 test("a password from a Secret reaches only its own session", async (t) => {
-  const it = await announcing()
+  const speaker = await announcing()
   const secret = (text: string) => [{ name: "tor", type: "kubernetes.io/basic-auth", password: new SecretText(text) }]
   const tor = peerNamed("tor", {
     myASN: 64500,
@@ -159,38 +163,38 @@ test("a password from a Secret reaches only its own session", async (t) => {
     passwordSecret: { name: "tor" },
   })
   const peers = [...plain.peers, tor]
-  const sessions = () => new Map(it.peers()?.map(({ name, session }) => [name, session]))
-  await it.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: secret("hush") }))
+  const sessions = () => new Map(speaker.peers()?.map(({ name, session }) => [name, session]))
+  await speaker.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: secret("hush") }))
   t.is(sessions().get("tor")?.password, "hush")
-  const [other, replaced] = [sessions().get("router"), it.logged("peer deconfigured, closing BGP session").length]
+  const [other, replaced] = [sessions().get("router"), speaker.logged("peer deconfigured, closing BGP session").length]
 
-  await it.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: secret("correct horse") }))
+  await speaker.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: secret("correct horse") }))
   t.is(sessions().get("tor")?.password, "correct horse")
   t.deepEqual(sessions().get("router"), other)
   t.deepEqual(
-    it
+    speaker
       .logged("peer deconfigured, closing BGP session")
       .slice(replaced)
       .map(({ name }) => name),
     ["tor"],
   )
 
-  await it.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: [] }))
-  t.is(sessions().get("tor")?.password, "correct horse", "a Secret that is gone is a fault: what was in force stays")
-  t.regex(it.cluster.configurationReports.get("speaker-charlie")?.condition.message ?? "", /secret ref not found/)
-  const output = JSON.stringify([it.lines, it.events(), await it.status(), await it.metrics()])
+  await speaker.change((cluster) => cluster.configure({ ...plain, peers, passwordSecrets: [] }))
+  t.is(sessions().get("tor")?.password, "correct horse", "the last valid password stays")
+  t.regex(speaker.cluster.configurationReports.get("speaker-charlie")?.condition.message ?? "", /secret ref not found/)
+  const output = JSON.stringify([speaker.lines, speaker.events(), await speaker.status(), await speaker.metrics()])
   t.false(output.includes("hush") || output.includes("correct horse"))
 })
 
 test("statuses are written in time during a stream of new Services", async (t) => {
-  const it = await announcing()
-  await desiredStatuses(it, "layer2")
+  const speaker = await announcing()
+  await desiredStatuses(speaker, "layer2")
   for (let i = 0; i < 60; i++) {
-    await it.change((cluster) => put(cluster, `new-${i}`, `192.0.2.${100 + i}`))
-    await it.pass(100)
+    await speaker.change((cluster) => put(cluster, `new-${i}`, `192.0.2.${100 + i}`))
+    await speaker.pass(100)
   }
   for (const kind of ["layer2", "bgp"] as const) {
-    const services = it.cluster.serviceStatuses.get(`${kind} charlie`)?.services ?? new Map()
+    const services = speaker.cluster.serviceStatuses.get(`${kind} charlie`)?.services ?? new Map()
     t.true(
       [...services.keys()].some((key) => key.startsWith("default/new-")),
       kind,

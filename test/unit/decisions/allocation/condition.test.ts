@@ -39,7 +39,7 @@ const cases: Readonly<Record<string, Case>> = {
     pools: { ...both, r: { addresses: ["10.0.2.0/30"], serviceAllocation: { namespaces: ["ns"], priority: 10 } } },
     reported: "True PinnedPool: 10.0.2.0 from pool r: the pool's serviceAllocation selects this Service",
   },
-  "kept from a pool that is not given out any more": {
+  "kept from a pool that no longer assigns automatically": {
     pools: { p: { addresses: ["10.0.0.0/30"], autoAssign: false } },
     facts: { ...holding("10.0.0.2"), annotations: { "metallb.io/ip-allocated-from-pool": "p" } },
     reported: "True KeptAddress: 10.0.0.2 from pool p: kept from an earlier assignment",
@@ -61,7 +61,7 @@ const cases: Readonly<Record<string, Case>> = {
         addresses: ["10.0.3.0/24"],
         serviceAllocation: { serviceSelectors: [{ matchLabels: { a: "b" } }] },
       },
-      nobody: {
+      orphaned: {
         addresses: ["10.0.5.0/24"],
         serviceAllocation: { namespaceSelectors: [{ matchLabels: { no: "such" } }] },
       },
@@ -69,7 +69,7 @@ const cases: Readonly<Record<string, Case>> = {
     before: [service("ns/first"), service("ns/second")],
     reported:
       "False NoAddressAvailable: no pool can serve this Service. full, full-too: no free IPv4 address; labelled: not for its labels; " +
-      "manual: autoAssign is false; nobody: its serviceAllocation matches no namespace; others: not for namespace ns; " +
+      "manual: autoAssign is false; orphaned: its serviceAllocation matches no namespace; others: not for namespace ns; " +
       "six: no IPv4 range",
   },
   "both families or nothing": {

@@ -65,7 +65,7 @@ const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
     "conflicting-local-pref",
   ],
   [
-    "the conflict comes before the fault of the node",
+    "a conflict is reported before the node's ineligibility",
     { advertisements: [bgp({ localPref: 100 }), bgp({ name: "b" })], around: charlie({ networkUnavailable: true }) },
     withheld("conflictingAdvertisements"),
     "conflicting-local-pref",

@@ -8,9 +8,9 @@ import { ip } from "../../../support/announcer/facts.ts"
 const nodesUpTo = (count: number) => Array.from({ length: count }, (_, i) => `node-${String.fromCharCode(97 + i)}`)
 const addresses = (count: number, net = 0) =>
   Array.from({ length: count }, (_, i) => ip(`198.18.${net + (i >> 8)}.${i & 255}`))
-const entry = (address: Ip, fit: readonly string[], able = fit): SpreadPolicyAddress => ({
+const entry = (address: Ip, allowed: readonly string[], able = allowed): SpreadPolicyAddress => ({
   ip: address,
-  fit,
+  allowed,
   candidates: able,
 })
 
