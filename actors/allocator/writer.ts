@@ -240,4 +240,4 @@ const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "go
 const addJitter = (ms: number, context: Context<Message>) =>
   ms * (0.8 + (0.4 * context.environment.random.u32()) / 2 ** 32)
 
-const withoutNext = ({ next: _, ...entry }: Entry): Entry => entry
+const withoutNext = ({ next: _next, ...entry }: Entry): Entry => entry

@@ -157,8 +157,9 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }
-  const usable = offers.values().filter(({ families }) => acceptable.includes(families))
-  const granted = yield* assignFallback(context, [...usable.map(({ addresses }) => addresses)])
+  const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
+  const candidates = usable.map(({ addresses }) => addresses)
+  const granted = yield* assignFallback(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)
