@@ -68,20 +68,20 @@ export async function runUntilStopped(options: DaemonRunOptions): Promise<number
 }
 
 /** Opens the metrics, debug and profiling ports in the background. */
-function openPorts({ context, system, ...running }: DaemonRunOptions): void {
+function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   const { flags, log, tls, ports } = context
-  const health = createHealthHandler(running.getNotReadyReason, running.getReadyText)
-  const debugHandlers = [...running.handlers, createActorsHandler(system)]
-  const metrics = createMetricsHandler(running.metrics)
+  const health = createHealthHandler(daemon.getNotReadyReason, daemon.getReadyText)
+  const debugHandlers = [...daemon.handlers, createActorsHandler(system)]
+  const metrics = createMetricsHandler(daemon.metrics)
   context.setHealthHandlers([
     health,
-    ...[...(running.guards ?? []), ...debugHandlers, metrics].map(restrictToLocalClients),
+    ...[...(daemon.guards ?? []), ...debugHandlers, metrics].map(restrictToLocalClients),
   ])
 
   const port = flags.number("port")
   if (port !== 0) {
     const certDirectory = flags.text("metrics-cert-dir")
-    const { access } = running
+    const { access } = daemon
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
     const open = () => void ports.keepOpen("metrics", () => openMetricsPort(options))
     // A self-signed certificate needs a child process and an RSA key. Under a CPU limit, defer it so that announcements start
@@ -91,7 +91,7 @@ function openPorts({ context, system, ...running }: DaemonRunOptions): void {
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const mutatingHandlers = [...(running.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
+    const mutatingHandlers = [...(daemon.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
     ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...mutatingHandlers]))
   }
   const pprofAddress = flags.text("pprof-bind-address")

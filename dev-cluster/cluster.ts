@@ -83,7 +83,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
     processes.start(defineRouterProgram(layout))
 
     const images = `${layout.directory}/images`
-    await awaitUnlessStopped(writeImages(images, { frr: options.frr === true }))
+    await awaitUnlessStopped(writeImages(images, { hasFrr: options.frr === true }))
     onProgress("built the Troupe and pause images")
     const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
     layout.nodes.forEach(boot)

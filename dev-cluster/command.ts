@@ -78,12 +78,12 @@ async function provision(cluster: DevCluster, report: (line: string) => void): P
 /** Runs until the user quits. */
 async function runInteractively(
   cluster: DevCluster,
-  troupe: boolean,
+  shouldInstall: boolean,
   report: (line: string) => void,
   stopped: AbortController,
 ): Promise<number> {
   const boots = { b: () => boot(cluster) }
-  if (troupe) {
+  if (shouldInstall) {
     const web = await awaitUnlessAborted(
       stopped.signal,
       provision(cluster, report).then(() => addClusterService(cluster, "web")),

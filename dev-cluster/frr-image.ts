@@ -28,13 +28,13 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
   const tar = execFileSync("tar", ["--create", ...options, ...files.map((entry) => entry.slice(1))], {
     maxBuffer: 512 * 1024 * 1024,
   })
-  const script = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
-  const shell = (path: string) => ({ path, isExecutable: true, content: fs.readFileSync(`/${path}`) })
+  const toScriptFile = (path: string, text: string) => ({ path, isExecutable: true, content: Buffer.from(text) })
+  const copyProgram = (path: string) => ({ path, isExecutable: true, content: fs.readFileSync(`/${path}`) })
   const start = await buildLayerTar([
-    shell("bin/sh"),
-    shell("bin/bash"),
-    script("sbin/tini", '#!/bin/sh\nshift\nexec "$@"\n'),
-    script(
+    copyProgram("bin/sh"),
+    copyProgram("bin/bash"),
+    toScriptFile("sbin/tini", '#!/bin/sh\nshift\nexec "$@"\n'),
+    toScriptFile(
       "usr/lib/frr/docker-start",
       "#!/bin/bash\n. /usr/lib/frr/frrcommon.sh\nexec /usr/lib/frr/watchfrr $(daemon_list)\n",
     ),

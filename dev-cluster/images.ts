@@ -9,13 +9,13 @@ import { writeFrrImage } from "./frr-image.ts"
  * Writes the image archives that nodes import, because there is no registry.
  * @throws {Error} if this machine's architecture is not supported.
  */
-export async function writeImages(directory: string, { frr }: { readonly frr: boolean }): Promise<void> {
+export async function writeImages(directory: string, { hasFrr }: { readonly hasFrr: boolean }): Promise<void> {
   fs.mkdirSync(directory, { recursive: true })
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"
   const platform = platforms.find((known) => known.architecture === architecture)
   if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
   await buildImage(`${directory}/troupe.tar`, [platform])
-  if (frr) await writeFrrImage(`${directory}/frr.tar`, platform)
+  if (hasFrr) await writeFrrImage(`${directory}/frr.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await getProgramPath("pause")), isExecutable: true }
   await writeArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [
     {

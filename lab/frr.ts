@@ -13,13 +13,13 @@ export const isFrrInstalled = async (): Promise<boolean> =>
 
 /** Returns FRR's private directory, and the one that it shares with the speaker. */
 const getFrrDirectories = (lab: LabLayout, node: string) => ({
-  own: `${lab.directory}/${node}-frr`,
-  shared: `${lab.directory}/${node}-frr-reloader`,
+  frrDirectory: `${lab.directory}/${node}-frr`,
+  sharedDirectory: `${lab.directory}/${node}-frr-reloader`,
 })
 
 /** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
 export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
-  const { own: frrDirectory, shared: sharedDirectory } = getFrrDirectories(lab, name)
+  const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, name)
   for (const directory of [frrDirectory, sharedDirectory]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${frrDirectory}/${file}`, "")
   fs.writeFileSync(`${frrDirectory}/vtysh.conf`, "service integrated-vtysh-config\n")
@@ -33,16 +33,16 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
     `${frrDirectory}/${daemon}.pid`,
   ]
   const sockets = ["--vty_socket", frrDirectory, "-z", `${frrDirectory}/zserv`, "-A", "127.0.0.1", "-P", "0"]
-  const daemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
+  const defineDaemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
     name: `${name}-${daemon}`,
     namespace,
     command: `${daemons}/${daemon}`,
     args: [...getFileArguments(daemon), ...sockets, ...more],
   })
   return [
-    daemon("zebra"),
+    defineDaemon("zebra"),
     // bgpd does not listen, as in MetalLB's Pods.
-    daemon("bgpd", "-p", "0"),
+    defineDaemon("bgpd", "-p", "0"),
     { name: `${name}-reloader`, ...defineFrrReloader(sharedDirectory, frrDirectory) },
   ]
 }
@@ -62,7 +62,7 @@ export const defineFrrReloader = (
 
 /** Adds the environment variables of FRR mode to a speaker. */
 export function withFrrMode(lab: LabLayout, speaker: Program): Program {
-  const { own: frrDirectory, shared: sharedDirectory } = getFrrDirectories(lab, speaker.name)
+  const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",
     `FRR_CONFIG_FILE=${sharedDirectory}/frr.conf`,

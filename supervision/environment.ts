@@ -18,7 +18,7 @@ export interface Environment {
   /** Read-only access to the host's network configuration. Absent in threads that do not inspect it. */
   readonly host?: HostNetworkReader
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */
-  readonly realTime?: (wanted: boolean) => void
+  readonly realTime?: (isEnabled: boolean) => void
   /**
    * If true, each runnable actor is scheduled separately. The simulator sets this, so that its seed determines their
    * order.
@@ -215,7 +215,7 @@ export interface CaptureFilter {
   readonly gossip: Endpoint | undefined
 }
 
-/** A network interface with its flags and addresses. */
+/** A network interface with its addresses. Its flags are named after the kernel's `IFF_*` and `IFA_F_*` flags. */
 export interface NetworkInterface {
   readonly name: string
   readonly index: number

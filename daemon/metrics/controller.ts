@@ -27,8 +27,8 @@ export function exportControllerClientMetrics(to: MetricsExporter, active: Activ
   exportClientMetrics(to, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
-    loaded: active?.allocator.configuration.loaded ?? false,
-    stale: active?.allocator.configuration.stale ?? false,
+    isLoaded: active?.allocator.configuration.loaded ?? false,
+    isStale: active?.allocator.configuration.stale ?? false,
   })
 }
 

@@ -25,8 +25,8 @@ export function exportClientMetrics(
   client: {
     readonly updates: number
     readonly updateErrors: number
-    readonly loaded: boolean
-    readonly stale: boolean
+    readonly isLoaded: boolean
+    readonly isStale: boolean
   },
 ): void {
   to.counter(
@@ -45,13 +45,13 @@ export function exportClientMetrics(
     "metallb_k8s_client_config_loaded_bool",
     "1 if the MetalLB configuration was successfully loaded at least once",
     [],
-    toSingleSample(client.loaded),
+    toSingleSample(client.isLoaded),
   )
   to.gauge(
     "metallb_k8s_client_config_stale_bool",
     "1 if running on a stale configuration, because the latest config failed to load",
     [],
-    toSingleSample(client.stale),
+    toSingleSample(client.isStale),
   )
 }
 

@@ -71,8 +71,8 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
   exportClientMetrics(to, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
-    loaded: metrics.isConfigurationLoaded,
-    stale: metrics.isConfigurationStale,
+    isLoaded: metrics.isConfigurationLoaded,
+    isStale: metrics.isConfigurationStale,
   })
 }
 

@@ -56,21 +56,21 @@ export class SimulatedSegments {
     this.#nics.set(host.name, nics)
   }
 
-  setLink(host: string, name: string, up: boolean): void {
+  setLink(host: string, name: string, isUp: boolean): void {
     const nic = this.#nics.get(host)?.find((candidate) => candidate.name === name)
     if (nic === undefined) throw new Error(`simulation: ${host} has no interface ${name}`)
-    nic.up = up
+    nic.up = isUp
     for (const changed of this.#watchers.get(host) ?? [])
       this.#fabric.schedule.defer(nic.host.process, "interfaces changed", changed)
   }
 
   createSocketApi(host: SimulatedHost): PacketSocketApi {
-    const nics = () => this.#nics.get(host.name) ?? []
+    const listNics = () => this.#nics.get(host.name) ?? []
     return {
-      interfaces: () => ({ ok: true, value: nics().map(toNetworkInterface) }),
+      interfaces: () => ({ ok: true, value: listNics().map(toNetworkInterface) }),
       watchInterfaces: (changed) => ({ ok: true, value: this.#watch(host.name, changed) }),
       open: (at, on) => {
-        const nic = nics().find(({ index }) => index === at.interfaceIndex)
+        const nic = listNics().find(({ index }) => index === at.interfaceIndex)
         if (nic === undefined)
           return toNetworkFailure("ENODEV", `${host.name} has no interface with index ${at.interfaceIndex}`)
         const socket: Socket = { nic, process: host.process, filter: at.frames, on, groups: new Set() }

@@ -65,16 +65,17 @@ function* checkCluster({
   configurationErrors,
   readErrors,
 }: HealthInput): Iterable<LinkedCheck> {
-  const failed = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
+  const toFailure = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
   const formatNodes = (state: NodeModel["speaker"]) =>
     formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
-  if (hasReadyController === false) yield failed("No controller is ready")
+  if (hasReadyController === false) yield toFailure("No controller is ready")
   for (const error of new Set(configurationErrors))
-    yield { ...failed(`The configuration is invalid: ${error}`), view: "pools" }
-  if (formatNodes("silent") !== "") yield failed(`Other nodes get no response from ${formatNodes("silent")}`)
-  if (formatNodes("not-ready") !== "") yield failed(`The speaker on ${formatNodes("not-ready")} is not ready`)
+    yield { ...toFailure(`The configuration is invalid: ${error}`), view: "pools" }
+  if (formatNodes("silent") !== "") yield toFailure(`Other nodes get no response from ${formatNodes("silent")}`)
+  if (formatNodes("not-ready") !== "") yield toFailure(`The speaker on ${formatNodes("not-ready")} is not ready`)
   if (formatNodes("ready") !== "") yield { result: "passed", message: "Speakers are ready", view: "map" }
-  if (readErrors.length === 0 && nodes.every(({ speaker }) => speaker === "none")) yield failed("No speaker is running")
+  if (readErrors.length === 0 && nodes.every(({ speaker }) => speaker === "none"))
+    yield toFailure("No speaker is running")
   for (const error of new Set(readErrors)) yield { result: "unknown", message: `Cannot read ${error}`, view: "map" }
 }
 

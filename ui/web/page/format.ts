@@ -1,6 +1,6 @@
 /** Formats a count with its noun: `1 node`, `10,000 Services`. */
-export const formatCount = (count: number, one: string): string =>
-  `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`
+export const formatCount = (count: number, noun: string): string =>
+  `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`
 
 /** Formats Unix milliseconds as local time: `14:05:09`. */
 export const formatTimeOfDay = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")

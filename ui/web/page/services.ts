@@ -101,7 +101,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
             .slice(from, from + count)
             .map(
               (service) =>
-                html`<${Row} key=${service.key} ...${{ service, search }} selected=${service.key === selected} />`,
+                html`<${Row} key=${service.key} ...${{ service, search }} isSelected=${service.key === selected} />`,
             )}
         </div>
       </div>
@@ -111,13 +111,13 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
 
 interface RowProps {
   readonly service: ServiceModel
-  readonly selected: boolean
+  readonly isSelected: boolean
   readonly search: string
 }
 
 function Row({
   service: { key, addresses, pool, layer2, bgp, ports = [], createdMs, problem },
-  selected,
+  isSelected,
   search,
 }: RowProps) {
   const by = [...layer2, ...(bgp.length > 0 ? [`BGP from ${formatCount(bgp.length, "node")}`] : [])].join(", ")
@@ -130,7 +130,7 @@ function Row({
           .split(" ", 2)
           .join(" ")
   return html`
-    <div class=${`row ${selected ? "selected" : ""}`} role="row" title=${problem ?? key}>
+    <div class=${`row ${isSelected ? "selected" : ""}`} role="row" title=${problem ?? key}>
       <span role="cell"><i class=${`mark ${severity}`}></i>${namespace}</span>
       <span role="cell"><a href=${toHref({ view: "services", service: key, search })}>${name}</a></span>
       <span role="cell" class="mono">${addresses.join(" ") || "pending"}</span>
