@@ -83,11 +83,6 @@ export class ObjectDeleter {
     if ((namespace.metadata.finalizers ?? []).length === 0) this.#store.remove(key, finished)
   }
 
-  reindex(): void {
-    this.#dependents.clear()
-    for (const { key, object } of this.#store.dump().objects) this.#index(key, undefined, object, false)
-  }
-
   #removeOrMark(
     key: ObjectKey,
     object: KubeObject,

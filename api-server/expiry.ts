@@ -31,17 +31,6 @@ export class EventExpiry {
     if (ended > 0) this.#queue = this.#queue.slice(ended)
   }
 
-  /** Rebuilds the queue after the store was loaded. Each Event's TTL starts again. */
-  reindex(): void {
-    this.#queue = []
-    for (const { metadata } of this.#store.list(EVENTS)) {
-      this.#enqueue(
-        { storageKey: EVENTS, namespace: metadata.namespace ?? "", name: metadata.name ?? "" },
-        metadata.uid,
-      )
-    }
-  }
-
   #enqueue(key: ObjectKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }

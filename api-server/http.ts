@@ -21,7 +21,6 @@ export interface HttpOptions {
   readonly registry: KindRegistry
   readonly handlers: ResourceHandlers
   readonly chaos: FailureInjection
-  readonly bearerToken: string | undefined
   readonly bookmarkIntervalMs: number
   /** A watch is closed if its unsent data exceeds this size. */
   readonly watchBufferBytes: number
@@ -81,12 +80,9 @@ export class ApiListener {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { chaos, bearerToken } = this.#options
+    const { chaos } = this.#options
     const method = request.method ?? "GET"
     const { path, parts, query } = parseUrl(request.url ?? "/")
-    if (bearerToken !== undefined && request.headers.authorization !== `Bearer ${bearerToken}`) {
-      throw new ApiError(401, "Unauthorized", "Unauthorized")
-    }
     if (chaos.applies(method, path) && chaos.delayMs > 0) await sleep(chaos.delayMs)
     const failure = drawInjectedFailure(chaos, method, path)
     if (failure === "reset") {

@@ -10,7 +10,6 @@ import { createBuiltinKinds } from "./kinds/builtin.ts"
 import type { VersionConverter } from "./kinds/custom.ts"
 import { validateDefinition } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
-import { StorePersistence } from "./persistence.ts"
 import { KindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
 import { toStoreKey, ResourceStore, type RequestTarget } from "./resources.ts"
@@ -27,15 +26,11 @@ export interface EmbeddedApiOptions {
   readonly conversions?: Readonly<Record<string, VersionConverter>>
   /** Objects to create at start if they do not exist, in order. List namespaces first. */
   readonly seeds?: readonly JsonObject[]
-  /** A JSON file in which the objects are saved across restarts. */
-  readonly persistTo?: string
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
   readonly nodePorts?: readonly [number, number]
   /** Wall clock in ms since 1970, for timestamps and ages. */
   readonly nowMs?: () => number
-  /** If set, requests must send this token as `Authorization: Bearer …`. */
-  readonly bearerToken?: string
   /** The number of watch events that are kept for watches that start at an old revision. Default 10 000. */
   readonly historyEvents?: number
   readonly maxObjects?: number
@@ -96,7 +91,6 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
   const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
   const resources = new ResourceStore(store, nowMs)
-  const persistence = options.persistTo === undefined ? undefined : new StorePersistence(store, options.persistTo)
 
   const expiry = new EventExpiry(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
@@ -109,7 +103,6 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     if (storageKey === "/services") allocator.observe(event.old, now)
     if (storageKey === CRDS) syncDefinition(name, now)
     resources.deletion.observe(event)
-    persistence?.scheduleSave()
   })
 
   function syncDefinition(crdName: string, now: KubeObject | undefined): void {
@@ -125,12 +118,6 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     }
   }
 
-  if (await persistence?.load()) {
-    for (const service of store.list("/services")) allocator.observe(undefined, service)
-    for (const definition of store.list(CRDS)) syncDefinition(definition.metadata.name ?? "", definition)
-    resources.deletion.reindex()
-    expiry.reindex()
-  }
   const objects = createDirectClient(registry, resources, store)
   for (const namespace of ["default", "kube-system", "kube-public", "kube-node-lease"]) {
     createIfAbsent(objects, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
@@ -147,7 +134,6 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
     registry,
     handlers,
     chaos,
-    bearerToken: options.bearerToken,
     bookmarkIntervalMs: options.bookmarkIntervalMs ?? 60_000,
     watchBufferBytes: options.watchBufferBytes ?? 16 * 1024 * 1024,
     maxWatches: options.maxWatches ?? 2000,
@@ -189,7 +175,6 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
         listener.server.closeAllConnections()
         await closed
       }
-      await persistence?.flush()
     },
   }
 }

@@ -1,11 +1,6 @@
 import { WatchHistory, type StoreEvent } from "./history.ts"
 import { type ObjectKey, type KubeObject, getObjectPath } from "./object.ts"
 
-export interface StoreDump {
-  readonly revision: number
-  readonly objects: readonly { readonly key: ObjectKey; readonly object: KubeObject }[]
-}
-
 /**
  * Stores all objects under one revision counter. Each write creates one event with the next revision, which becomes the object's
  * `metadata.resourceVersion`. Stored objects are shared, and readers must not mutate them.
@@ -95,27 +90,6 @@ export class Store {
     const stored = this.#stampRevision(last ?? old)
     this.#emit({ type: "DELETED", key, object: stored, old })
     return stored
-  }
-
-  dump(): StoreDump {
-    const objects: StoreDump["objects"][number][] = []
-    for (const [storageKey, paths] of this.#objects) {
-      for (const [path, object] of paths) {
-        const slash = path.indexOf("/")
-        objects.push({ key: { storageKey, namespace: path.slice(0, slash), name: path.slice(slash + 1) }, object })
-      }
-    }
-    return { revision: this.#revision, objects }
-  }
-
-  /** Replaces all objects without events. Watchers must list again. */
-  load(dump: StoreDump): void {
-    this.#objects.clear()
-    this.#uids.clear()
-    this.#count = 0
-    for (const { key, object } of dump.objects) this.#set(key, object)
-    this.#revision = Math.max(dump.revision, this.#revision)
-    this.history.compact(this.#revision)
   }
 
   #set(key: ObjectKey, object: KubeObject): void {

@@ -1,56 +1,15 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
+import { mkdtemp, rm } from "node:fs/promises"
 import { request } from "node:http"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
-import { Client, configMap, configMaps, definition, server, service, services } from "./client.ts"
+import { configMap, configMaps, definition, server } from "./client.ts"
 
 async function directory(t: { teardown(end: () => Promise<void>): void }): Promise<string> {
   const created = await mkdtemp(path.join(tmpdir(), "troupe-embedded-"))
   t.teardown(() => rm(created, { recursive: true }))
   return created
 }
-
-test("objects, versions, CRDs, allocations and owners survive a restart", async (t) => {
-  const persistTo = path.join(await directory(t), "state.json")
-  const things = "/apis/example.org/v1/namespaces/default/things"
-  const first = await startEmbeddedApi({ listen: [{}], definitions: [definition("things", "Thing", {})], persistTo })
-  const client = new Client(first.url)
-  const created = await client.post(services, service("web"))
-  const owner = await client.post(configMaps, configMap("owner"))
-  const { uid } = owner.body.metadata
-  const ownerReferences = [{ apiVersion: "v1", kind: "ConfigMap", name: "owner", uid }]
-  await client.post(things, {
-    apiVersion: "example.org/v1",
-    kind: "Thing",
-    metadata: { name: "a", ownerReferences },
-    spec: {},
-  })
-  const revision = first.revision()
-  await first.close()
-
-  const second = await startEmbeddedApi({ listen: [{}], definitions: [], persistTo })
-  t.teardown(() => second.close())
-  const two = new Client(second.url)
-  t.deepEqual((await two.get(`${services}/web`)).body, created.body)
-  t.is((await two.get(`${things}/a`)).status, 200)
-  t.true(second.revision() >= revision)
-  const { clusterIP } = created.body.spec
-  t.is((await two.post(services, service("other", { clusterIP }))).status, 422)
-  const old = await two.watch(`${configMaps}?resourceVersion=${owner.body.metadata.resourceVersion}`)
-  await old.untilEnd()
-  t.is(old.lines[0]?.object.code, 410, "earlier watchers must relist")
-  await two.delete(`${configMaps}/owner`)
-  t.is((await two.get(`${things}/a`)).status, 404)
-})
-
-test("a foreign state file is rejected and not modified", async (t) => {
-  const persistTo = path.join(await directory(t), "state.json")
-  await writeFile(persistTo, '{"something":"else"}')
-  await t.throwsAsync(startEmbeddedApi({ listen: [{}], definitions: [], persistTo }), { message: /does not hold/ })
-  t.is(await readFile(persistTo, "utf8"), '{"something":"else"}')
-})
 
 test("a Unix socket and a TCP address show the same cluster", async (t) => {
   const socket = path.join(await directory(t), "api.sock")
@@ -66,14 +25,6 @@ test("a Unix socket and a TCP address show the same cluster", async (t) => {
     outgoing.end()
   })
   t.is((JSON.parse(text) as { metadata: { name: string } }).metadata.name, "a")
-})
-
-test("a configured token is required", async (t) => {
-  const { http } = await server(t, { bearerToken: "secret" })
-  const refused = await http.get(configMaps)
-  t.is(refused.status, 401)
-  t.false(JSON.stringify(refused.body).includes("secret"))
-  t.is((await http.get(configMaps, { authorization: "Bearer secret" })).status, 200)
 })
 
 test("chaos injects errors, resets and delays only where configured", async (t) => {

@@ -273,7 +273,8 @@ test("invalid options are rejected with a message", (t) => {
   t.is(errorOf({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
 })
 
-test("of two clients of the embedded API server, one leads and hands over", async (t) => {
+// It runs in real time, so the simulations of this file must not block its timers.
+test.serial("of two clients of the embedded API server, one leads and hands over", async (t) => {
   const { server, log, client } = await embeddedCluster(t)
   const at = new Map<string, number>()
   const candidate = async (identity: string) => {
