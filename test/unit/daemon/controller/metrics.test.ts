@@ -150,15 +150,17 @@ test.serial("the metrics of MetalLB's dashboards exist and are correct", async (
   // When the API server fails, writes are retried and the metrics show it.
   api.chaos.errorRate = 0.5
   for (const name of ["a", "b"]) api.objects.delete("v1", "Service", name, "default")
-  for (let i = 0; i < 12; i++) api.objects.put({ ...service(`more-${i}`) })
-  await until(
-    async () => ((await at('workqueue_retries_total{controller="service-status",name="service-status"}')) ?? 0) > 0,
-    60_000,
-  )
+  // A 429 counts as a retry but not as an error, so add Services until a write has failed in another way.
+  let added = 0
+  await until(async () => {
+    api.objects.put(service(`more-${added++}`))
+    const now = await scrapeOf(one)
+    const hasFailedWrite = (now.get('controller_runtime_reconcile_errors_total{controller="service-status"}') ?? 0) > 0
+    return hasFailedWrite && (now.get("metallb_k8s_client_update_errors_total") ?? 0) > (errors ?? 0)
+  }, 60_000)
   api.chaos.errorRate = 0
   const late = await scrapeOf(one)
-  t.true((late.get('controller_runtime_reconcile_errors_total{controller="service-status"}') ?? 0) > 0)
-  t.true((late.get("metallb_k8s_client_update_errors_total") ?? 0) > (errors ?? 0))
+  t.true((late.get('workqueue_retries_total{controller="service-status",name="service-status"}') ?? 0) > 0)
   t.deepEqual(histogramErrors(late), [])
 })
 
