@@ -266,9 +266,9 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
 }
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
-export const hashInterfaceName = (name: string): number => tag(name, 2)
+export const hashInterfaceName = (name: string): number => hashText(name, 2)
 /** Returns a 24-bit hash of an address. After a collision, a claim covers both addresses, consistently on all nodes. */
-export const hashAddress = (ip: string): number => tag(ip, 3)
+export const hashAddress = (ip: string): number => hashText(ip, 3)
 
-const tag = (text: string, bytes: number): number =>
+const hashText = (text: string, bytes: number): number =>
   Number.parseInt(hash("sha256", text, "hex").slice(0, 2 * bytes), 16)

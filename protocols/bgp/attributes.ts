@@ -224,10 +224,10 @@ export function encodeAttributes(attributes: PathAttributes, context: AttributeC
   for (const { flags, code, value } of attributes.unknown ?? []) {
     parts.push({ code, bytes: withAttributeHeader(flags, code, value) })
   }
-  return concatBytes(parts.sort((a, b) => rank(a.code) - rank(b.code)).map(({ bytes }) => bytes))
+  return concatBytes(parts.sort((a, b) => getSortRank(a.code) - getSortRank(b.code)).map(({ bytes }) => bytes))
 }
 
-const rank = (code: number): number => (code === 14 || code === 15 ? code - 15 : code)
+const getSortRank = (code: number): number => (code === 14 || code === 15 ? code - 15 : code)
 
 export function withAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
   return value.length > 255

@@ -219,7 +219,7 @@ function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
 
 /** Builds the desired prefixes from a single sorted group. This fast path needs no index. */
 function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
-  const group = keyed(attributes, new Map())
+  const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
     size: prefixes.length,
@@ -242,7 +242,7 @@ export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string,
   const byPrefix = new Map<string, Keyed>()
   const byKey = new Map<string, Keyed>()
   for (const { prefixes, ...attributes } of groups) {
-    const group = keyed(attributes, byKey)
+    const group = internAttributes(attributes, byKey)
     for (const prefix of prefixes) {
       const known = byPrefix.get(prefix)
       byPrefix.set(prefix, known === undefined || known === group ? group : mergeCommunities(known, group, byKey))
@@ -252,7 +252,7 @@ export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string,
 }
 
 /** Interns attributes, so that equal attributes are the same object. */
-function keyed(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
+function internAttributes(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
   const key = toAttributeKey(attributes)
   let known = byKey.get(key)
   if (known === undefined) byKey.set(key, (known = { ...attributes, key }))
@@ -260,7 +260,7 @@ function keyed(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
 }
 
 const mergeCommunities = (first: Keyed, { communities }: Keyed, byKey: Map<string, Keyed>): Keyed =>
-  keyed({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
+  internAttributes({ ...first, communities: [...new Set([...first.communities, ...communities])] }, byKey)
 
 function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes): string {
   const sorted = communities.length < 2 ? (communities[0] ?? "") : [...new Set(communities)].sort().join(" ")
