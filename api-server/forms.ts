@@ -60,7 +60,7 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
   }
 }
 
-/** Increases `metadata.hasGeneration` in place if the desired state differs from that of `old`. */
+/** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
 export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
   if (kind.rules.hasGeneration !== true) return
   const ignored = new Set(["metadata", "apiVersion", "kind"])

@@ -28,8 +28,8 @@ export function readPools(
   const taken: ClaimedBlock[] = []
   for (const facts of pools) {
     const { addError, isValid } = collectErrors(errors, "IPAddressPool", facts.name)
-    const draft = readPool(facts, namespaces, (toFieldPath, text) =>
-      addError(toFieldPath, `parsing address pool ${facts.name}: ${text}`),
+    const draft = readPool(facts, namespaces, (field, text) =>
+      addError(field, `parsing address pool ${facts.name}: ${text}`),
     )
     if (drafts.has(facts.name)) addError("name", `duplicate definition of pool ${quoteGoString(facts.name)}`)
     for (const block of draft.blocks) claimBlock(block, facts.name, taken, addError)

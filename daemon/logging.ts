@@ -52,16 +52,16 @@ function truncate(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, truncate(member)]))
 }
 
-function stringifyLine(createWriter: object): string {
+function stringifyLine(line: object): string {
   const replaceValue = (_: string, value: unknown) => {
     if (value instanceof Error) return truncateText(value.message, maxTextLength)
     return typeof value === "bigint" ? String(value) : value
   }
   try {
-    return JSON.stringify(truncate(createWriter), replaceValue)
+    return JSON.stringify(truncate(line), replaceValue)
   } catch (error) {
     // A field is circular. The string fields are still logged.
-    const texts = Object.entries(createWriter).filter(([, value]) => typeof value === "string")
+    const texts = Object.entries(line).filter(([, value]) => typeof value === "string")
     return JSON.stringify({ ...truncate(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
   }
 }

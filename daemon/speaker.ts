@@ -193,10 +193,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportRealtimeMetrics(
             to,
-            Object.entries(stepDowns).map(([createThreadEntry, counter]) => [
-              [createThreadEntry],
-              readStepDowns(counter),
-            ]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [

@@ -140,7 +140,7 @@ export function openPacketSocket(
     "frames" in at
       ? (attachFilter(fd, buildFilterProgram(at.frames, at.interfaceIndex)) ??
         setReceiveMode(fd, at) ??
-        bindTo(fd, at.interfaceIndex, etherTypeOf[at.frames]))
+        bindTo(fd, at.interfaceIndex, etherTypeByFrames[at.frames]))
       : (attachFilter(fd, compileCaptureFilter(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))
   if (failed === undefined) return { ok: true, value: new PacketSocket(fd, at.interfaceIndex, loop, on, onClosed) }
   loop.descriptors.close(fd)
@@ -165,7 +165,7 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): 
 }
 
 /** The EtherType to bind for each filter. Such a socket gets only incoming frames; outgoing ones need ETH_P_ALL. */
-const etherTypeOf = {
+const etherTypeByFrames = {
   arp: etherType.arp,
   "arp-claim": etherType.arp,
   "neighbour-solicitation": etherType.ipv6,

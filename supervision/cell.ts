@@ -148,10 +148,10 @@ export class ActorCell extends NactActor implements Runnable {
     if (reason === "crash") {
       this.kernel.log.error("actor crashed", { actor: this.location, kind: this.spec.actor.kind, error, stack })
       this.kernel.crashed?.(this.location, error ?? reason)
-      const isEarly = this.#crashWatchers
+      const crashWatchers = this.#crashWatchers
       this.#crashWatchers = undefined
-      for (const watcher of isEarly ?? []) this.#watchers?.delete(watcher)
-      for (const watcher of isEarly ?? []) watcher(this.exit)
+      for (const watcher of crashWatchers ?? []) this.#watchers?.delete(watcher)
+      for (const watcher of crashWatchers ?? []) watcher(this.exit)
       this.context.abandonAsks()
     }
     if (!this.#isInFlight) return this.#unwind()

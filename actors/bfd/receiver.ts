@@ -75,7 +75,7 @@ export class BfdReceiver {
     for (const [key, { socket, device }] of this.#sockets) {
       // A recreated VRF has a new index, and needs a new socket.
       const which = byKey.get(key)
-      if (which !== undefined && shared === this.#shared && device === this.#getDeviceName(which)) continue
+      if (which !== undefined && shared === this.#shared && device === this.#getDeviceIndex(which)) continue
       socket.close()
       this.#sockets.delete(key)
     }
@@ -93,7 +93,7 @@ export class BfdReceiver {
     this.listen([])
   }
 
-  #getDeviceName({ vrf }: ReceiveSocketSpec): number | undefined {
+  #getDeviceIndex({ vrf }: ReceiveSocketSpec): number | undefined {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
@@ -112,7 +112,7 @@ export class BfdReceiver {
       error: ({ message }) => this.#log.warn("couldn't receive BFD packets", { op: "receive", error: message }),
     })
     if (opened.ok) {
-      this.#sockets.set(key, { socket: opened.value, device: this.#getDeviceName(which) })
+      this.#sockets.set(key, { socket: opened.value, device: this.#getDeviceIndex(which) })
       this.#openErrors.delete(key)
       return
     }

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
-import { afiSafiOf } from "../../protocols/bgp/family.ts"
+import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import {
   diffRibOut,
   type RibOutUpdate,
@@ -93,7 +93,7 @@ export function markForRefresh(
     if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, refreshPendingKey)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
-  connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.begin })
+  connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.begin })
   return { ...rest, refreshEndDue: [...new Set([...refreshEndDue, family])] }
 }
 
@@ -107,7 +107,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
     if (next.done === true) {
       for (const family of endOfRibDue) connection.send(buildEndOfRib(family))
       for (const family of refreshEndDue) {
-        connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.end })
+        connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.end })
       }
       const baseline = ribOut.baseline ?? ribOut.sentBaseline
       const done = omitUndefined<AdjRibOut>({

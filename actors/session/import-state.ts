@@ -1,6 +1,6 @@
 import type { PeerImportSettings } from "../../config/snapshot.ts"
 import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
-import { afiSafiOf } from "../../protocols/bgp/family.ts"
+import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
 import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
 import { type Notification, createNotification } from "../../protocols/bgp/notification.ts"
@@ -75,7 +75,7 @@ export function collectPeerImports(
 
 /** Builds Cease/Maximum Number of Prefixes Reached (RFC 4486 §4). */
 export function buildMaxPrefixesNotification(family: Family, maximum: number): Notification {
-  const { afi, safi } = afiSafiOf[family]
+  const { afi, safi } = afiSafiByFamily[family]
   const data = Uint8Array.of(...encodeUint16(afi), safi, ...encodeUint32(maximum))
   return createNotification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
 }

@@ -1,4 +1,4 @@
-import { afiSafiOf } from "../../protocols/bgp/family.ts"
+import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import { refreshSubtype } from "../../protocols/bgp/iana.ts"
 import { importUpdate } from "../../protocols/bgp/rib-in.ts"
 import type { ReceivedUpdate } from "../../protocols/bgp/update.ts"
@@ -47,7 +47,7 @@ export function requestRouteRefresh(state: PeerState): PeerState {
   if (importing === undefined || connection === undefined || session?.negotiated?.routeRefresh === "no") return state
   importing.rib.isOverLimit = false
   for (const family of session?.negotiated?.families ?? []) {
-    connection.send({ kind: "route-refresh", ...afiSafiOf[family], subtype: refreshSubtype.request })
+    connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.request })
   }
   return state
 }

@@ -20,14 +20,14 @@ export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeake
       node,
       {
         verdicts: new Map(services.map(({ key, verdict }) => [key, verdict])),
-        getPeers: sessions.map(({ name }) => name),
+        peers: sessions.map(({ name }) => name),
       },
     ]),
   )
   const liveMembers = statuses.flatMap(({ gossip }) => (typeof gossip === "string" ? [] : gossip.speakers))
   return {
     getVerdict: (node, service) => byNode.get(node)?.verdicts.get(service),
-    getPeers: (node) => byNode.get(node)?.getPeers,
+    getPeers: (node) => byNode.get(node)?.peers,
     speakers: liveMembers.length === 0 ? undefined : new Set([...liveMembers, ...byNode.keys()]),
   }
 }

@@ -37,7 +37,7 @@ export interface KindRules {
   readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
   /** Allocates addresses and ports in place, after validation. */
   readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
-  /** If true, `metadata.hasGeneration` increases when anything except metadata and status changes. */
+  /** If true, `metadata.generation` increases when anything except metadata and status changes. */
   readonly hasGeneration?: boolean
   /** The format of object names. Default: `subdomain`. */
   readonly names?: "subdomain" | "label" | "rfc1035" | "path"

@@ -52,7 +52,7 @@ function parseBfdPeers(states: string, counters: string): readonly BfdSessionCou
   const parseObjects = (response: string) => asArray(parseJson(response)).filter(isObject)
   const getSessionKey = ({ peer, local, vrf, interface: device, multihop }: JsonObject) =>
     JSON.stringify([peer, local, vrf, device, multihop])
-  const counted = new Map(parseObjects(counters).map((counters) => [getSessionKey(counters), counters]))
+  const counted = new Map(parseObjects(counters).map((entry) => [getSessionKey(entry), entry]))
   return parseObjects(states).map((path) => {
     const readCounter = (name: string): number => asNumber(counted.get(getSessionKey(path))?.[name])
     return {

@@ -86,20 +86,20 @@ export class HttpPort {
   }
 
   async #open(): Promise<void> {
-    const onOpened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
+    const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
     // Issuing a certificate can take a minute, and `close` does not wait for that.
-    if (this.#isClosed) return onOpened.ok ? onOpened.value.close() : undefined
-    if (onOpened.ok) {
-      this.#server = onOpened.value
-      this.#opening.onOpened?.(onOpened.value)
+    if (this.#isClosed) return opened.ok ? opened.value.close() : undefined
+    if (opened.ok) {
+      this.#server = opened.value
+      this.#opening.onOpened?.(opened.value)
       return
     }
-    if (onOpened.error !== this.#lastLoggedError)
-      this.#log.error(`cannot open the ${this.#name} port: ${onOpened.error}; retrying`, {
+    if (opened.error !== this.#lastLoggedError)
+      this.#log.error(`cannot open the ${this.#name} port: ${opened.error}; retrying`, {
         op: "ports",
         port: this.#name,
       })
-    this.#lastLoggedError = onOpened.error
+    this.#lastLoggedError = opened.error
     this.#retry = setTimeout(() => void this.#open(), retryMs)
   }
 }

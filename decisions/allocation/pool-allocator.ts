@@ -132,8 +132,8 @@ export class PoolAllocator {
   }
 
   #findBestCandidate(terms: SharingConstraints, family: Family): AddressCandidate | undefined {
-    const findLowest = this.#findLowest(terms, family)
-    if (findLowest !== undefined) return { address: findLowest }
+    const lowest = this.#findLowest(terms, family)
+    if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
@@ -245,14 +245,14 @@ export class PoolAllocator {
     const sharable = terms.sharing === "" ? undefined : this.#shared.get(getTermsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
-      let findLowest = block.space.findLowest()
+      let lowest = block.space.findLowest()
       for (const address of sharable ?? []) {
         if (getIpFamily(address) !== family) continue
         const number = ipToNumber(address)
-        if (number < block.first || number > block.last || (findLowest !== undefined && number > findLowest)) continue
-        if (this.#checkSharing(terms, address) === undefined) findLowest = number
+        if (number < block.first || number > block.last || (lowest !== undefined && number > lowest)) continue
+        if (this.#checkSharing(terms, address) === undefined) lowest = number
       }
-      if (findLowest !== undefined) return ipFromNumber(findLowest, family)
+      if (lowest !== undefined) return ipFromNumber(lowest, family)
     }
     return undefined
   }

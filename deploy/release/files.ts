@@ -48,13 +48,13 @@ export function renderManifests(project: string, repository = placeholderReposit
     readonly resources: readonly string[]
   }
   const documents = kustomization.resources.map((file) => {
-    const readText = fs
+    const text = fs
       .readFileSync(path.join(directory, file), "utf8")
       .replace(/^---\n/, "")
       .trimEnd()
     return kustomization.images.reduce(
       (changed, { name, newTag }) => changed.replaceAll(`image: ${name}\n`, `image: ${repository}:${newTag}\n`),
-      `${readText}\n`,
+      `${text}\n`,
     )
   })
   return documents.join("---\n")

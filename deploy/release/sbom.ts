@@ -5,7 +5,7 @@ import type { LayerFile } from "../image/layer.ts"
 interface Bom {
   readonly metadata: object
   readonly components: readonly object[]
-  readonly [readField: string]: unknown
+  readonly [field: string]: unknown
 }
 
 /**

@@ -3,7 +3,7 @@ import type { ClientLog } from "./log.ts"
 import type { TopicNotification, WatchTopic } from "./topics.ts"
 
 /**
- * Subscribes to topics: delivers the current state, then `isSynced`, then every change. No handler is called
+ * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
  * synchronously, or after `stop`.
  */
 export function subscribeToTopics(

@@ -8,7 +8,7 @@ export interface AfiSafi {
 }
 
 /** The AFI and SAFI of IPv4 unicast and IPv6 unicast. */
-export const afiSafiOf: Readonly<Record<Family, AfiSafi>> = {
+export const afiSafiByFamily: Readonly<Record<Family, AfiSafi>> = {
   ipv4: { afi: afi.ipv4, safi: safi.unicast },
   ipv6: { afi: afi.ipv6, safi: safi.unicast },
 }

@@ -1,7 +1,7 @@
 import { type Family, getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { afiSafiOf, toFamily } from "./family.ts"
+import { afiSafiByFamily, toFamily } from "./family.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
@@ -27,12 +27,12 @@ export interface MpUnreach {
 /** Encodes the part of MP_REACH_NLRI before the NLRI. */
 export function encodeMpReachHeader(family: Family, { nextHop, linkLocal }: MpNextHop): Uint8Array {
   const hops = concatBytes(linkLocal === undefined ? [ipToBytes(nextHop)] : [ipToBytes(nextHop), ipToBytes(linkLocal)])
-  const { afi, safi } = afiSafiOf[family]
+  const { afi, safi } = afiSafiByFamily[family]
   return concatBytes([encodeUint16(afi), Uint8Array.of(safi, hops.length), hops, Uint8Array.of(0)])
 }
 
 export function encodeMpUnreachHeader(family: Family): Uint8Array {
-  const { afi, safi } = afiSafiOf[family]
+  const { afi, safi } = afiSafiByFamily[family]
   return concatBytes([encodeUint16(afi), Uint8Array.of(safi)])
 }
 

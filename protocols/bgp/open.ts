@@ -1,7 +1,7 @@
 import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
-import { afiSafiOf, bgpFamilies } from "./family.ts"
+import { afiSafiByFamily, bgpFamilies } from "./family.ts"
 import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
 import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
@@ -45,15 +45,15 @@ export const defaultCapabilityOffer: CapabilityOffer = { families: bgpFamilies }
 
 export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = defaultCapabilityOffer): Open {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
-  const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiOf[family] }))
+  const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiByFamily[family] }))
   if (extendedNextHop) {
-    capabilities.push({ kind: "extended-next-hop", encodings: [{ ...afiSafiOf.ipv4, nextHopAfi: afi.ipv6 }] })
+    capabilities.push({ kind: "extended-next-hop", encodings: [{ ...afiSafiByFamily.ipv4, nextHopAfi: afi.ipv6 }] })
   }
   if (routeRefresh) capabilities.push({ kind: "route-refresh" }, { kind: "enhanced-route-refresh" })
   if (extendedMessage) capabilities.push({ kind: "extended-message" })
   if (gracefulRestart !== undefined) {
     const { seconds, restarting } = gracefulRestart
-    const kept = families.map((family) => ({ ...afiSafiOf[family], forwarding: true }))
+    const kept = families.map((family) => ({ ...afiSafiByFamily[family], forwarding: true }))
     capabilities.push({ kind: "graceful-restart", restarting, notifications: true, seconds, families: kept })
   }
   capabilities.push({ kind: "four-octet-as", asn })

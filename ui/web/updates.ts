@@ -89,11 +89,11 @@ interface Snapshot {
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function toSnapshot({ atMs, services, ...endCooldown }: ViewModel): Snapshot {
+function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
   return {
     atMs,
     services: new Map(services.map((service) => [service.key, service])),
-    parts: new Map(Object.entries(endCooldown)),
+    parts: new Map(Object.entries(rest)),
   }
 }
 
