@@ -16,7 +16,7 @@ export function discoverRouter(device: string): SyscallResult<string> {
   if (!found.ok) return found
   const [router] = found.value
     .filter(({ interfaceIndex, isRouter }) => interfaceIndex === index && isRouter)
-    .filter(({ address, state }) => /^fe[89ab]/.test(address) && state !== "incomplete" && state !== "failed")
+    .filter(({ address, state }) => /^fe[89ab][0-9a-f]:/.test(address) && state !== "incomplete" && state !== "failed")
     .sort((a, b) => a.age - b.age)
   if (router !== undefined) return { ok: true, value: router.address }
   if (!solicited.ok) return solicited

@@ -27,7 +27,7 @@ export function parseIp(text: string): Ip | undefined {
 export const getIpFamily = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). The text must be canonical. */
-export const isIpv6LinkLocal = (address: string): boolean => /^fe[89ab]/.test(address)
+export const isIpv6LinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/i.test(address)
 
 /** Returns true for an address in fe80::/10 or 169.254.0.0/16 (RFC 3927). */
 export const isLinkLocal = (ip: Ip): boolean => isIpv6LinkLocal(ip) || ip.startsWith("169.254.")

@@ -1,5 +1,5 @@
 import { RE2JS } from "re2js"
-import { getIpFamily, parseIp } from "../../protocols/ip.ts"
+import { isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
@@ -49,7 +49,7 @@ export function decideInterfaceUse(
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6) that has passed duplicate address detection. */
 function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"][number]): boolean {
   const ip = parseIp(address)
-  return ip !== undefined && !tentative && getIpFamily(ip) === "ipv6" && /^fe[89ab]/.test(ip)
+  return ip !== undefined && !tentative && isIpv6LinkLocal(ip)
 }
 
 /** A compiled regular expression for interface names. */

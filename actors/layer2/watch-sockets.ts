@@ -1,7 +1,7 @@
 import type { AddressClaim } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
-import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
@@ -85,7 +85,7 @@ export class LivenessSockets {
       const ip = parseIp(address)
       return ip === undefined || tentative || getIpFamily(ip) !== getIpFamily(target) ? [] : [{ ip, prefixLength }]
     })
-    if (getIpFamily(target) === "ipv6") return candidates.find(({ ip }) => /^fe[89ab]/.test(ip))?.ip
+    if (getIpFamily(target) === "ipv6") return candidates.find(({ ip }) => isIpv6LinkLocal(ip))?.ip
     const onLink = candidates.find(({ ip, prefixLength }) =>
       prefixContains(toEnclosingPrefix(ip, prefixLength), target),
     )

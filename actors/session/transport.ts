@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { getIpFamily, parseIp } from "../../protocols/ip.ts"
+import { getIpFamily, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Network, TcpTarget } from "../../supervision/environment.ts"
 import type { SessionSettings } from "./messages.ts"
@@ -19,7 +19,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
   const hasNoAddress = isUnnumbered(settings)
   const family = getCanonicalFamily(address)
   if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
-  if (!hasNoAddress && isLinkLocal(address) && device === undefined) {
+  if (!hasNoAddress && isIpv6LinkLocal(address) && device === undefined) {
     return err(`link-local peer address ${address} needs an interface`)
   }
   if (sourceAddress !== undefined && getCanonicalFamily(sourceAddress) !== (family ?? "ipv6")) {
@@ -85,6 +85,3 @@ function getCanonicalFamily(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)
   return ip === text ? getIpFamily(ip) : undefined
 }
-
-/** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). */
-const isLinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/.test(address)
