@@ -16,8 +16,8 @@ import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * A watch event, with the full state of one object or list. After each start, the actor sends all objects and then
- * `synced` with all keys. The subscriber removes any other object that it has.
+ * A Kubernetes watch event, with the full state of one object or list. After each start, the API actor sends all objects, and
+ * then `synced` with the keys of all Services and Nodes. The subscriber must remove the objects that are not listed.
  */
 export type ApiMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ServiceFacts | undefined }
@@ -41,10 +41,7 @@ interface ApiState {
   readonly stop: () => void
 }
 
-/**
- * Forwards the API server's watches to a subscriber. It is restarted with the subscriber, and then sends all objects
- * again.
- */
+/** Watches Kubernetes resources and forwards the events to a subscriber. After each restart, it sends all objects again. */
 export const apiActor: Actor<ApiConfig, ApiState, never> = {
   kind: "api",
   start({ api, watched, subscriber }, context) {

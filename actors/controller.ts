@@ -13,13 +13,13 @@ export interface ControllerConfig extends Pick<AllocatorConfig, "history" | "ret
   readonly api: ClusterApi
   /** The class of the managed Services (`--lb-class`). If absent, Services without a class are managed. */
   readonly loadBalancerClass?: string
-  /** The namespace of the custom resources, for messages. */
+  /** The namespace of the custom resources. It is used only in error messages. */
   readonly namespace?: string
   /** Returns true if this controller is the leader. Called at each start. Absent without leader election. */
   readonly isLeader?: () => boolean
 }
 
-/** The messages that make `/controller` lead or stand by. Both are idempotent. */
+/** The messages that make the controller the leader or a standby. Both are idempotent. */
 export type ControllerCommand =
   | { readonly kind: "lead" }
   /** Stops all children and drops pending writes. The reply follows when they have stopped. */
@@ -32,7 +32,7 @@ interface ControllerState {
   readonly config: ControllerConfig
   /** The controller's running child actors. Empty in a standby controller. */
   readonly children: readonly ActorRef<never>[]
-  /** The paths of the children that are stopping. */
+  /** The actor paths of the child actors that are still stopping. */
   readonly stopping: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
   /** True if a `lead` message arrived while children were stopping. */
@@ -42,8 +42,8 @@ interface ControllerState {
 const largeMailbox = { capacity: 1_000_000, overflow: "drop-newest" } as const
 
 /**
- * The root of the controller. A restarted child restarts those after it. The writer comes first, because it holds the
- * decisions that the watch does not show yet. A standby has no children.
+ * The controller's root supervisor. When a child restarts, all children that were started after it restart too. The status
+ * writer starts first, so that its pending writes survive a crash of another child. A standby controller has no children.
  */
 export const controllerActor: Actor<ControllerConfig, ControllerState, Message> = {
   kind: "controller",
@@ -118,7 +118,7 @@ function onChildExit(state: ControllerState, path: string, context: Self): Contr
 }
 
 function finishStandBy(state: ControllerState, context: Self): ControllerState {
-  // Drop the writes that the children queued while they stopped.
+  // Discard the API writes that the child actors queued while they were stopping.
   state.config.api.clearDesiredState()
   for (const replyTo of state.waiting) context.send(replyTo, "standing by")
   const next = { ...state, waiting: [] }

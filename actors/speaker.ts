@@ -37,7 +37,7 @@ export interface SpeakerConfig
     /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
     readonly gossip?: ThreadEntry<GossipCommand>
     readonly layer2: ThreadEntry<Layer2Command>
-    /** The BGP thread. It runs while this node has a BGPPeer. With `frr`, it always runs. */
+    /** The BGP thread. It runs while this node has a BGPPeer. With an FRR backend, it always runs. */
     readonly bgp: ThreadEntry<BgpCommand>
     /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
     readonly bfd?: ThreadEntry<BfdCommand>
@@ -46,15 +46,18 @@ export interface SpeakerConfig
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordSecretReader }
-  /** An out-of-band store that detects split brains. Absent if none is configured. */
+  /**
+   * The witness (an external store that detects split brains), and what to do about a split brain. Absent if none is
+   * configured.
+   */
   readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
-  /** The ports on which other nodes are probed. Needs gossip. Absent if nodes are not probed. */
+  /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeProbePorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
 }
 
-/** The messages that the daemon sends to `/speaker`. */
+/** The messages that the daemon sends to the speaker's root actor. */
 export type SpeakerMessage =
   | { readonly kind: "status"; readonly query?: StatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics> }
@@ -64,10 +67,10 @@ export type SpeakerMessage =
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
   /** Replaces the gossip keys during a key rotation. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
-  /** Starts or ends a drain. The drain survives restarts of the children. */
+  /** Starts or ends a drain of this node. The setting is kept when child actors restart. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
-  /** Probes a Service from this node. */
+  /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
   | ProbeCommand
   /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
@@ -101,13 +104,13 @@ interface SpeakerState {
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
-  /** A replica of the layer 2 table, for a restarted announcer. */
+  /** A copy of the layer 2 thread's address table. The announcer gets it back after a restart. */
   readonly lastTable: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
-  /** A replica of the BGP thread's desired state, for a restarted `peers` actor. */
+  /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
   readonly lastPeers: DesiredStateReplica<PeerList, string, PrefixRoutes>
   /**
-   * The current gossip keys. A restarted gossip thread starts with its initial key, and is then sent these. Absent
-   * before the first rotation.
+   * The current gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first key
+   * rotation.
    */
   readonly keyring?: Keyring
   /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
@@ -208,7 +211,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         ignoreExcludeLoadBalancer,
         livenessConfig: config.livenessConfig,
       }),
-      // The mailbox is large because the initial list arrives at once. A dropped object would be missing until it changes.
+      // The mailbox is large because the API server's initial list arrives all at once. A dropped object would stay missing until
+      // it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })
@@ -333,17 +337,17 @@ const withThread = (
   threadState: SpeakerState["bgpThreads"][PeeringThreadName],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: threadState } })
 
-/** The time after which an unused BGP or BFD thread stops. It lets the thread close its sessions first. */
+/** The delay before an unused BGP or BFD thread is stopped. It gives the thread time to close its sessions. */
 const unneededMs = 60_000
 
-/** Starts and stops the BGP and BFD threads on demand. Each costs about 14 MB. */
+/** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
   { hasPeers, usesBfd }: RequiredPeeringThreads,
   context: Context<Message>,
 ): SpeakerState {
   let next = state
-  // The FRR backend always runs, because it has to remove the peers of an earlier process. It needs no thread.
+  // An FRR backend runs even without peers, because it must remove those that an earlier speaker process configured.
   const needed = { bgp: hasPeers || state.config.frr !== undefined, bfd: usesBfd }
   for (const thread of ["bgp", "bfd"] as const) {
     const threadState = next.bgpThreads[thread]
@@ -404,19 +408,16 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
   })
 }
 
-/**
- * The time for which a stopping speaker keeps answering if fast fail-over is off, because it cannot detect the
- * take-over then.
- */
+/** How long a stopping speaker keeps answering ARP and NDP when it cannot detect that other nodes have taken over. */
 const handOverMs = 250
 /** The time limit for leaving gossip and closing BGP sessions. The Pod's grace period is two seconds. */
 const leaveMs = 1_200
-/** The time limit for electing the successors of all Services. */
+/** The time limit for electing the nodes that take over this node's Services at shutdown. */
 const planTimeoutMs = 500
 
 /**
- * Shuts the speaker down (make before break). First the layer 2 thread gets the addresses to hand over. Then the speaker leaves
- * gossip and closes its sessions. It answers ARP and NDP until the successors have taken over.
+ * Shuts the speaker down without interrupting traffic. First it tells the layer 2 thread which addresses move to other nodes.
+ * Then it leaves gossip and closes its BGP sessions. It answers ARP and NDP until the other nodes have taken over.
  */
 async function shutDown(
   state: SpeakerState,
@@ -440,8 +441,8 @@ async function shutDown(
 }
 
 /**
- * Requests the shutdown plan. Returns undefined if hand-overs are off or the announcer does not reply; the table then
- * stays unchanged.
+ * Asks the announcer to move this node's addresses to other nodes before a shutdown. Returns undefined if hand-overs are
+ * disabled or the announcer does not reply.
  */
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
@@ -452,7 +453,7 @@ async function requestShutdownPlan(
     const plan = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, planTimeoutMs)
     if (plan.ok) return plan.value
   }
-  // A later update must not reopen BGP sessions.
+  // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
   context.stop(announcer)
   if (config.livenessConfig !== undefined) context.send(layer2, { kind: "leaving" })
   return undefined
@@ -481,15 +482,24 @@ async function handOver(
     leaveMs,
   )
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
-  if (done.ok) context.log.info("addresses are handed over", { ...logFields, services: handOverCount, durationMs })
+  if (done.ok)
+    context.log.info("other nodes have taken over this node's addresses", {
+      ...logFields,
+      services: handOverCount,
+      durationMs,
+    })
   else
-    context.log.warn("the hand-over of some addresses timed out", { ...logFields, services: handOverCount, durationMs })
+    context.log.warn("timed out waiting for other nodes to take over this node's addresses", {
+      ...logFields,
+      services: handOverCount,
+      durationMs,
+    })
 }
 
 /** Closes BGP before BFD, because a router may treat the end of BFD as a path failure. */
 async function closeSessions(state: SpeakerState, context: Context<Message>) {
   const { bgp, bfd, bgpThreads, peers } = state
-  // The BGP thread gets no more updates.
+  // Stop the `peers` actor, so that it sends no more updates to the BGP thread.
   context.stop(peers)
   if (bgpThreads.bgp === "absent") return
   const { clock } = context.environment

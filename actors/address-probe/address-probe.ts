@@ -42,8 +42,8 @@ interface AddressProbeState {
 const detectTimeoutMs = 2_000
 
 /**
- * The speaker's side of `troupe.dev/probe-before-assign`: answers the controller's probe requests. Its thread and its
- * watch exist only while a pool has the annotation.
+ * Checks by ARP or NDP that an address is unused when the controller asks (`troupe.dev/probe-before-assign`). The probe thread
+ * and the ConfigMap watch run only while a pool has that annotation.
  */
 export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Message> = {
   kind: "address-probe",
@@ -98,7 +98,7 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Conte
   }
 }
 
-/** Handles the latest request if it is new and names this node. Requests that were replaced meanwhile are skipped. */
+/** Runs the controller's latest address probe request, if it is new and lists this node. Writes the result to the ConfigMap. */
 async function handleRequest(state: AddressProbeState, context: Context<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config

@@ -48,7 +48,7 @@ async function detect(
   const usable = interfaces.value.filter(
     (link) => !link.loopback && decideInterfaceUse(link, exclude.value).decision[protocol],
   )
-  // A host does not receive its own probes.
+  // Check this node's own addresses first, because a host does not answer its own ARP or NDP probes.
   const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))
   if (owner !== undefined) return { kind: "conflict", mac: formatMac(owner.mac) }
   const onLink = usable.filter((link) => isOnLink(link, address))

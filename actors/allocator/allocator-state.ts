@@ -29,7 +29,10 @@ export interface AllocatorConfig {
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
-  /** How long and where released addresses are retained. Absent if retention is off. */
+  /**
+   * How long a released address stays reserved for its former Service, and the ConfigMap that records it. Absent if retention
+   * is off.
+   */
   readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
   /** The ConfigMap through which speakers get probe requests (`troupe.dev/probe-before-assign`). Absent if probes are off. */
   readonly probeStore?: ConfigMapStore
@@ -93,23 +96,26 @@ export interface AllocatorState {
   /** The queue of Services that wait for an allocation decision. */
   readonly converging: ReconcileQueue
   readonly reservations: Reservations
-  /** Keeps retained addresses in their ConfigMap. Undefined until the initial list is complete, and if retention is off. */
+  /**
+   * Saves the addresses that are reserved for their former Services in a ConfigMap. Undefined until the initial list is
+   * complete, and if address retention is off.
+   */
   retentionSync: RetentionPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
   /**
-   * The Services whose retained (previous) address is in a pool that does not exist yet. Defined only shortly after a
-   * pool was created, when more pools may follow.
+   * The Services that wait because their previous address is in a pool that does not exist yet. The set exists only for a few
+   * seconds after a pool was created, when more pools may follow.
    */
   waitingForPool: Set<ServiceKey> | undefined
-  /** Services whose actor crashed during a reconcile, with the mode to repeat after its restart. */
+  /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */
   readonly crashed: Map<ServiceKey, ServiceReconcileRequest["mode"]>
   /** Services to retry shortly because a pool actor was restarting. */
   readonly stalled: Set<ServiceKey>
   running: RunningReconcile | undefined
   reconciles: number
-  /** Queue and processing times of decisions. */
+  /** The work queue metrics of allocation decisions. */
   readonly deciding: WorkQueueMeter
-  /** Processing times of configuration changes. */
+  /** The work queue metrics of configuration changes. */
   readonly configuring: WorkQueueMeter
   /**
    * The number of Service and configuration updates. `updateErrors` counts those that left a Service without an
@@ -155,7 +161,10 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
   }
 }
 
-/** Sorts Services by descending number of addresses, then by key. If two have the same address, the first keeps it. */
+/**
+ * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
+ * key. If two Services conflict over an address, the earlier one keeps it.
+ */
 export const sortForAdoption = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
@@ -169,7 +178,7 @@ interface AdoptionCandidate {
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }
 
-/** Queues a Service for a decision. Ignores unknown keys. */
+/** Queues a Service for an allocation decision. Does nothing if the allocator does not manage the Service. */
 export function enqueueService(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return

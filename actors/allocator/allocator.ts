@@ -30,7 +30,7 @@ export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   kind: "allocator",
   supervision: {
     strategy: "one_for_one",
-    // The limit is high so that a few crashing Service actors do not restart thousands of others.
+    // The restart limit is high because exceeding it restarts the allocator with all its Service actors.
     intensity: { restarts: 1_000, withinMs: 60_000 },
     backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
   },
@@ -85,7 +85,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
       state.arePoolsUp = areAllPoolsUp(state)
-      // A first start needs no resync, because the configuration change has already started one.
+      // After a restart, register the pool's addresses again. On a first start, the configuration change has already done that.
       return isRestart ? startResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
@@ -209,8 +209,8 @@ export const needsReconcile = ({ type, ingress, annotations, conditions }: Servi
   conditions?.[addressAssignedConditionType] !== undefined
 
 /**
- * Handles a deleted Service or a change of class. A running reconcile may still assign an address, so it finishes
- * first.
+ * Handles a Service that was deleted or changed its `loadBalancerClass`. If it is being reconciled, its removal waits, because
+ * the reconcile may still assign an address.
  */
 function onServiceDeleted(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {
   const entry = state.services.get(key)

@@ -21,7 +21,7 @@ export function cacheExhaustedPools(state: State, reasons: readonly AllocationRe
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }
 }
 
-/** Removes a pool from the cache after a release. Omit `pool` to clear the whole cache. */
+/** Removes a pool from the cache of exhausted pools after it released an address. Omit `pool` to clear the whole cache. */
 export function invalidateExhaustedPools(state: State, pool?: string): void {
   if (state.running !== undefined) state.running.mayHaveChanged = true
   const { exhausted } = state.directory
@@ -30,7 +30,7 @@ export function invalidateExhaustedPools(state: State, pool?: string): void {
   state.directory = { ...state.directory, exhausted: new Set(left) }
 }
 
-/** Returns the refusal of a pool that is known to be exhausted, or undefined if the request must be sent. */
+/** Returns a "pool exhausted" response if the pool is known to be full, or undefined if the pool must be asked. */
 export function findCachedRefusal(exhausted: ReadonlySet<string>, request: PoolRequest): PoolResponse | undefined {
   if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }

@@ -12,7 +12,9 @@ interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>
 }
 
-/** Returns the log lines for a decision. Messages and keys match MetalLB's controller where it has them. */
+/**
+ * Returns the log lines for an allocation decision. Where MetalLB's controller logs the same event, its text and keys are used.
+ */
 export function buildAllocationLogLines(
   reasons: readonly AllocationReason[],
   events: readonly PendingEvent[],

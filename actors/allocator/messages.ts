@@ -27,11 +27,11 @@ import type { Context } from "../../supervision/actor.ts"
 
 /** Messages to a pool actor, the only place where the pool's addresses are assigned. */
 export type PoolMessage =
-  /** Reports that all existing addresses are registered, so that the pool may assign free ones. */
+  /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Replaces the pool's reservations for the listed addresses. */
+  /** Tells the pool which of the listed addresses are reserved, replacing their earlier reservations. */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
-  /** Registers addresses that a Service already has. Accepted in every phase. */
+  /** Registers addresses that a Service already has. The pool accepts this message even before `serve`. */
   | {
       readonly kind: "adopt"
       readonly terms: SharingConstraints
@@ -70,7 +70,7 @@ export interface PoolActorDirectory {
 
 /** A Service actor's reply to a `ServiceReconcileRequest`. */
 export interface ServiceReconcileResult {
-  /** The result is `retry` if a pool was unavailable, so that no decision was made. */
+  /** `retry` means that no decision was made because a pool actor was unavailable. */
   readonly kind: "done" | "retry"
   readonly assignment: ServiceAssignment | undefined
   /** True if no pool holds an address for this Service other than those in `assignment`. */
@@ -80,7 +80,7 @@ export interface ServiceReconcileResult {
   readonly verdict: AllocationVerdict | undefined
 }
 
-/** Messages to the writer actor. */
+/** The messages of the actor that writes statuses and Events to the API server. */
 export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
@@ -119,7 +119,10 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /** A ConfigMap request has completed, or a watched ConfigMap has changed. */
+  /**
+   * Wakes the allocator, so that it schedules its next ConfigMap request. Sent after a request completes or a ConfigMap
+   * changes.
+   */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = Context<AllocatorMessage | AllocatorInternalMessage>
@@ -161,7 +164,7 @@ export interface AllocatorMetrics {
   readonly isReady: boolean
 }
 
-/** The latest verdict for a Service, without the reasons for skipped pools. */
+/** The latest allocation decision for a Service. Its reasons omit the pools that were skipped. */
 export interface LatestAllocation {
   readonly service: ServiceFacts
   readonly assignment: Assignment | undefined

@@ -11,8 +11,8 @@ import { findAddressesInConfiguration } from "../../decisions/allocation/address
 import { hasProbeAnnotation } from "../../config/pools.ts"
 
 /**
- * The time after the creation of a pool for which Services wait for the pool of their retained address. A restore
- * creates pools one by one, and without the wait all Services would take addresses from the first.
+ * How long a Service waits for the missing pool of its previous address after another pool was created. Restoring a backup
+ * creates pools one by one. Without the wait, all Services would get addresses from the first pool.
  */
 const poolWaitMs = 5_000
 
@@ -57,10 +57,7 @@ export function applyPoolConfiguration(
   startResync(state, updatePoolActors(state, pools, context))
 }
 
-/**
- * Reports whether the configuration is valid, if that has changed. Also records each activated configuration in the
- * history.
- */
+/** Writes the ConfigurationState condition if it changed. Also records each activated configuration for `troupe history`. */
 function reportConfiguration(
   state: AllocatorState,
   condition: ConfigurationCondition,
@@ -77,8 +74,8 @@ function reportConfiguration(
 }
 
 /**
- * Starts, stops and restarts pool actors to match `wanted`, and returns the names of the affected pools. Other pools
- * keep running: pools never overlap, so their assignments cannot change.
+ * Starts, stops and restarts pool actors to match `wanted`, and returns the names of the affected pools. Unchanged pools keep
+ * running. Their assignments stay valid, because pools never overlap.
  */
 function updatePoolActors(
   state: AllocatorState,

@@ -19,7 +19,7 @@ interface PoolState {
    * use.
    */
   readonly isServing: boolean
-  /** The counters last sent to the allocator. */
+  /** The address usage counters that were last sent to the allocator. */
   readonly lastSent: PoolCounters
 }
 
@@ -29,7 +29,8 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // The reference names this instance, so that it never receives a `serve` meant for its predecessor.
+    // `context.self` refers only to this run of the actor. After a restart, the pool does not get a `serve` that was sent
+    // earlier.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -16,7 +16,7 @@ import type { AllocatorContext } from "./messages.ts"
 
 const timeoutMs = 2_000
 const maxNodes = 3
-/** The minimum time for which the result of a conflict probe is reused, by result. */
+/** How long the result of an address conflict probe stays valid, for a free address and for one in use. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
 /**
  * The maximum number of stored probe results. It bounds memory and the ConfigMap if a host answers for a whole pool, as
@@ -24,14 +24,19 @@ const validForMs = { free: 10_000, conflict: 60_000 } as const
  */
 const maxResults = 4_096
 
-/** A probe that has ended, with the Services to reconcile again. `mac` is that of the host that answered. */
+/**
+ * A completed address conflict probe, with the Services that waited for it. `mac` is the MAC address of the host that answered.
+ */
 export interface FinishedConflictProbe {
   readonly address: Ip
   readonly services: readonly ServiceKey[]
   readonly mac?: string
 }
 
-/** The allocator's side of `troupe.dev/probe-before-assign`. Has speakers probe one address at a time. */
+/**
+ * Asks speakers to check by ARP or NDP that an address is unused before it is assigned (`troupe.dev/probe-before-assign`). Only
+ * one address is probed at a time.
+ */
 export class ConflictProbeCoordinator {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
@@ -40,7 +45,10 @@ export class ConflictProbeCoordinator {
   readonly #waiting = new Map<ServiceKey, Ip>()
   readonly #timedOut = new Set<ServiceKey>()
   readonly #results = new Map<Ip, { readonly status: ProbeStatus; readonly untilMs: number }>()
-  /** When each node last returned no conclusive result, on the monotonic clock. Other nodes are tried first. */
+  /**
+   * The time at which each node last failed to give a conclusive probe result, on the monotonic clock. Other nodes are asked
+   * first.
+   */
   readonly #inconclusiveAtMs = new Map<string, number>()
   #configuration: ConfigurationFacts | undefined
   #watch: { stop(): Promise<void> } | undefined
@@ -55,7 +63,7 @@ export class ConflictProbeCoordinator {
     this.#context = context
   }
 
-  /** Sets a configuration in which at least one pool enables probes. Before the first call, this class makes no API request. */
+  /** Stores the configuration, and starts to watch the probe ConfigMap. Call it only if a pool enables probes. */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -69,22 +77,28 @@ export class ConflictProbeCoordinator {
     this.#hasChanges = true // Clears the entries of the previous controller.
   }
 
-  /** Sets the address whose probe result a Service waits for. Undefined ends the wait. */
+  /** Records that a Service waits for the conflict probe of `address`. Pass undefined if it no longer waits. */
   setWaiting(key: ServiceKey, address: Ip | undefined): void {
     setOrDelete(this.#waiting, key, address)
   }
 
-  /** Returns true if the Service's probe has timed out, so that its next decision need not wait. Clears that flag. */
+  /**
+   * Returns true once after a Service's conflict probe has timed out. The Service's next allocation then proceeds without a
+   * probe.
+   */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
 
-  /** Skips the probe for an address that is about to be released, because Troupe's own speaker could still answer it. */
+  /** Marks an address as free without probing it. Call it before a release, when a speaker may still answer for the address. */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
   }
 
-  /** Starts the next probe and writes pending changes. Does not block the actor. */
+  /**
+   * Starts the next address probe, and writes the request and the known conflicts to the ConfigMap. Does not wait for the
+   * write.
+   */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()
@@ -99,13 +113,19 @@ export class ConflictProbeCoordinator {
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
     this.#writing = this.#store.apply(encodeProbeRequest(this.#request, conflicts)).then((result) => {
       if (!result.ok)
-        context.log.warn("cannot request an address probe", { configMap: probeConfigMap, error: result.error })
+        context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
+          configMap: probeConfigMap,
+          error: result.error,
+        })
       this.#writing = undefined
       context.send(context.self, { kind: "wake" })
     })
   }
 
-  /** Evaluates the ConfigMap's new content, or with `timeout` its last one. Returns undefined if no probe has ended. */
+  /**
+   * Checks the ConfigMap for the speakers' results of the running probe. Pass "timeout" to end the probe with the results so
+   * far. Returns undefined if no probe has ended.
+   */
   evaluate(data: ConfigMapData | "timeout"): FinishedConflictProbe | undefined {
     if (data !== "timeout") this.#data = data
     const request = this.#request
@@ -119,7 +139,10 @@ export class ConflictProbeCoordinator {
     return this.#finish(request, results.some(({ kind }) => kind === "off-link") ? { kind: "free" } : undefined)
   }
 
-  /** Drops old results, but not during a series of probes, which might then never end. Returns true if a conflict expired. */
+  /**
+   * Removes expired probe results, and returns true if one of them was a conflict. Does nothing while probes are pending,
+   * because a long search for a free address might otherwise never end.
+   */
   expire(): boolean {
     if (this.#request !== undefined || this.#waiting.size > 0) return false
     const nowMs = this.#context.environment.clock.monotonicMs()
@@ -132,7 +155,10 @@ export class ConflictProbeCoordinator {
     await Promise.all([this.#watch?.stop(), this.#writing])
   }
 
-  /** Ends a probe. If no speaker could run it (no status), all waiting Services proceed, so that their timeouts do not add up. */
+  /**
+   * Ends a probe. If `status` is undefined, no speaker could run it. All waiting Services then proceed without a probe, so that
+   * they do not time out one after another.
+   */
   #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
@@ -158,7 +184,8 @@ export class ConflictProbeCoordinator {
   }
 
   /**
-   * Selects the nodes that probe an address: from those of the pool's L2Advertisements, or from all if there are none.
+   * Selects the nodes that probe an address. The candidates are the nodes that the pool's L2Advertisements select, or all nodes
+   * if they select none.
    */
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration
@@ -178,8 +205,8 @@ export class ConflictProbeCoordinator {
 }
 
 /**
- * Returns how many bits follow the common prefix of `address` and the node's closest address. A node with a small
- * result is probably in the same subnet.
+ * Returns the number of trailing bits after the longest common prefix of `address` and any of the node's addresses. A small
+ * number suggests that the node is in the same subnet.
  */
 function countDistanceBits({ internalIPs }: NodeFacts, address: Ip): number {
   const own = internalIPs.filter((ip) => getIpFamily(ip) === getIpFamily(address))

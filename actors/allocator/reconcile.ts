@@ -22,8 +22,8 @@ const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /**
- * Queues the Services that these pools affect: first to register their existing addresses, then for a decision. Skips
- * Services that are fully served by other pools.
+ * Queues the Services that the `changed` pools may affect. Each is first queued to register its existing addresses with the
+ * pools, and then for a new allocation decision.
  */
 export function startResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
@@ -61,11 +61,11 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    // The addresses of a Service whose actor crashed during adoption are not registered yet.
+    // Assign nothing yet if a Service's actor crashed before it registered its existing addresses with the pools.
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // The retained addresses, which affect the order, may have been loaded after these Services were queued.
+    // Queue the Services again. Their order depends on their retained addresses, which may have been loaded in the meantime.
     for (const key of Array.from(state.converging)) enqueueService(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -77,7 +77,10 @@ export function reconcileNext(state: AllocatorState, context: AllocatorContext):
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
-/** Takes a Service off the queue if the pool of its retained address may be about to be created. */
+/**
+ * Postpones a Service whose previous address belongs to a pool that does not exist yet but may be created soon. Returns true if
+ * the Service was postponed.
+ */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
   const facts = state.services.get(key)?.facts
@@ -94,13 +97,16 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
   }
 }
 
-/** Lets the addresses that a Service may release now be assigned again without a probe. */
+/**
+ * Marks a Service's current addresses as free of conflicts. If the Service releases them, they can be reassigned without a
+ * probe.
+ */
 export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 
-/** Brings the pools' reservations up to date, and returns the hints for the Service's decision. */
+/** Sends changed address reservations to the pools, and returns the retention and probe inputs for a Service's allocation. */
 function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, context: AllocatorContext): AllocationHints {
   const { reservations, probes } = state
   const { facts } = entry
@@ -154,7 +160,7 @@ export function onReconciled(
   const entry = state.services.get(key)
   if (entry === undefined) return
   if (outcome === undefined) {
-    // The actor may have been granted or may have released an address before it crashed.
+    // The Service's actor crashed or timed out. It may have obtained or released an address before that.
     invalidateExhaustedPools(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)
@@ -168,7 +174,7 @@ export function onReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueService(state, key)
   } else state.waitingForRelease.delete(key)
-  // A failed adoption needs no retry, because the pool's restart triggers a resync.
+  // If registering existing addresses failed, no retry is needed here. The pool's restart queues the Service again.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })
@@ -193,18 +199,18 @@ function recordVerdict(
   entry.isDirty = false
 }
 
-/** Drops the reasons for skipped pools. Their number grows with pools times Services. */
+/** Removes the reasons why pools were skipped. Keeping them would need memory for every pair of pool and Service. */
 function withoutSkippedPools(verdict: AllocationVerdict | undefined): AllocationVerdict | undefined {
   return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }
 
-/** Requeues Services that wait for an address. Omit `pool` if it is unknown. */
+/** Queues the Services that wait for a free address again. `pool` is the pool that released an address, if known. */
 export function onAddressReleased(state: AllocatorState, pool?: string): void {
   invalidateExhaustedPools(state, pool)
   for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)
 }
 
-/** Repeats the reconcile during which the Service's actor crashed, if any. */
+/** Queues a Service again if its actor crashed during a reconcile and has now restarted. */
 export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): void {
   const mode = state.crashed.get(key)
   state.crashed.delete(key)

@@ -5,23 +5,24 @@ import type { RetentionTable } from "../../decisions/allocation/retention-table.
 import type { AllocatorContext } from "./messages.ts"
 
 /**
- * The time for which changes are collected before a write. It grows by 1 ms for every `bytesPerMs` stored, which limits
- * the load on etcd.
+ * How long changes are batched before the ConfigMap is written. To limit the load on etcd, the delay grows by 1 ms for every
+ * `bytesPerMs` bytes in the ConfigMap.
  */
 const batchMs = 1_000
 const bytesPerMs = 30
 /** Interval of the expiry check, and the upper limit of the retry delay. */
 const idleMs = 30_000
-/** The number of failed reads after which allocation starts without the stored records. */
+/** The number of failed ConfigMap reads after which allocation starts without knowing the retained addresses. */
 const maxInitialReads = 3
 const fields = { op: "addressRetention", configMap: retentionConfigMap }
 
 /**
- * Keeps a `RetentionTable` and its ConfigMap in sync for the allocator. Writes are batched and conditional on the
- * resource version, and changes by other writers are merged. No failure stops allocation.
+ * Saves retained addresses (those reserved for their former Services) in a ConfigMap, and loads them from it. Writes are
+ * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
+ * fails.
  */
 export class RetentionPersister {
-  /** True once the stored records were read, or reading them has failed repeatedly. */
+  /** True once the retained addresses have been read from the ConfigMap, or reading has failed repeatedly. */
   isLoaded = false
   /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
   errors = 0
@@ -34,8 +35,8 @@ export class RetentionPersister {
   #isStale = true
   #canWrite = false
   /**
-   * The latest resource version of the ConfigMap that the watch delivered and `sync` has not checked. Empty after a
-   * deletion.
+   * The ConfigMap's resource version from the latest watch event, or "" if it was deleted. Undefined once `schedule` has read
+   * it.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -59,7 +60,10 @@ export class RetentionPersister {
     this.sync()
   }
 
-  /** Schedules the next `sync`. Call it after every message. `canWrite` is true once the table covers all existing Services. */
+  /**
+   * Schedules the next read or write of the ConfigMap. Call it after every allocator message. Pass `canWrite` as true once all
+   * existing Services have been reconciled.
+   */
   schedule(canWrite: boolean): void {
     this.#canWrite = canWrite
     if (this.#running !== undefined) return
@@ -112,7 +116,7 @@ export class RetentionPersister {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // A line that is missing from damaged data was not deleted on purpose.
+    // If the ConfigMap is damaged, treat its missing records as lost and not as deleted, so that the merge keeps them.
     const base = [...parseAddressRecords(this.#storedText).records].filter(([key]) => isIntact || records.has(key))
     this.#table.merge(new Map(base), records, nowMs)
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {

@@ -86,7 +86,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   },
 }
 
-/** Returns the status write that `facts` do not show yet, if any. */
+/** Returns the Service's pending status write, unless the watched Service (`facts`) already reflects it. */
 async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
@@ -98,7 +98,8 @@ async function fetchPendingWrite(
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
-  // The future status is unknown without the writer. Crash, and retry after the restart.
+  // Without the writer's reply, a pending status write could be missed. Crash, so that the reconcile is repeated after the
+  // restart.
   if (!reply.ok) throw new Error("the status writer did not reply")
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isWritePending(pendingWrite, facts)) return pendingWrite
@@ -127,7 +128,10 @@ const toResult = (
   verdict,
 })
 
-/** Registers the Service's assignment with the pools. After a restart, the assignment comes from its status. */
+/**
+ * Registers the addresses that a Service already has with their pools. After a restart, they are read from the Service's
+ * status.
+ */
 async function adopt(
   state: ServiceState,
   observed: ObservedService,
@@ -137,7 +141,7 @@ async function adopt(
   const wanted = state.assignment ?? readAssignment(observed.effective)
   const byPool = wanted && findPools(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service cannot keep its addresses. It gets new ones after adoption.
+    // The Service has no addresses that it can keep. It gets new ones after all existing addresses are registered with the pools.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -167,7 +171,7 @@ export function readAssignment(service: ServiceFacts): Assignment | undefined {
   return { terms: getSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
-/** Runs the allocation decision against the pool actors and applies the verdict. */
+/** Decides a Service's addresses, sends the necessary requests to the pool actors, and applies the result. */
 async function decideAndApply(
   state: ServiceState,
   observed: ObservedService,
@@ -197,8 +201,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns the cached refusal of an exhausted pool, if any. Skips the cache if this Service may just have released an
- * address in that pool.
+ * Returns a "pool exhausted" response without asking the pool, if the pool is known to be full. Returns undefined if this
+ * Service may hold an address in that pool, because it could have just released it.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -209,9 +213,7 @@ const findCachedResponse = (
     ? findCachedRefusal(exhausted, request)
     : undefined
 
-/**
- * Returns true if a reconcile may have released an address. That is always so if the actor did not know its assignment.
- */
+/** Returns true if a reconcile may have released an address. If the earlier assignment was uncertain, a release is assumed. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || releasesAddress(before.assignment, current.assignment)
 
@@ -236,7 +238,7 @@ async function sendRequest(
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
-/** Replaces the Service's assignment, and releases its addresses in all other pools. */
+/** Replaces the Service's assignment, and releases its addresses in the pools that the new assignment does not use. */
 function replaceAssignment(
   state: ServiceState,
   next: ServiceAssignment | undefined,
@@ -251,14 +253,20 @@ function replaceAssignment(
   return { ...state, assignment: next, isCertain: true }
 }
 
-/** Returns the field manager that replaced the assigned addresses in the status, or "" if a program removed them. */
+/**
+ * Returns the field manager of another program that replaced the assigned addresses in the Service's status. Returns "" if the
+ * addresses were removed, and undefined if they were not overwritten.
+ */
 function findOverwriter({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined
   if (facts.ingress.length === 0) return ""
   return getIngressIps(facts).join() === assignment.addresses.join() ? undefined : facts.foreignStatusWriter
 }
 
-/** Sends the logs, Events, history entry and status for a verdict. Returns true if a write is pending. */
+/**
+ * Emits the log lines, Events, history entry and Service status for an allocation decision. Returns true if a status write is
+ * pending.
+ */
 function applyVerdict(
   state: ServiceState,
   observed: ObservedService,
@@ -296,11 +304,11 @@ const buildOverwrittenEvent = (manager: string) =>
   ({
     type: "Warning",
     reason: "StatusOverwritten",
-    message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or separate the two with spec.loadBalancerClass.`,
+    message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
 function getPoolRef({ refs }: PoolActorDirectory, name: string) {
   const found = refs.get(name)
-  if (found === undefined) throw new Error(`a decision requested the unknown pool ${name}`)
+  if (found === undefined) throw new Error(`cannot allocate from pool ${name}: the pool has no actor`)
   return found
 }

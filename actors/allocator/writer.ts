@@ -13,7 +13,7 @@ import type { StatusWriterMessage } from "./messages.ts"
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
 const backoffMs = { min: 200, max: 30_000 }
-/** Maximum number of earlier statuses remembered per Service. */
+/** The maximum number of earlier values of `status.loadBalancer.ingress` that are remembered per Service. */
 const maxBaseIngresses = 4
 
 export interface StatusWriterConfig {
@@ -28,14 +28,15 @@ type Message =
 /** The state of one Service's status write. */
 interface Entry extends PendingWrite {
   /**
-   * The resource version that the write requires: the one from the watch, or the one from this actor's own later write.
+   * The resource version that the write uses as its precondition. It comes from the watch or, if newer, from this actor's last
+   * write.
    */
   readonly resourceVersion: string
   /** The phase of the write. It is `delayed` after a failure, until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
-  /** The latest decision made while a write was in flight. */
+  /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** True if the write is no longer needed. The entry is dropped when the request in flight completes. */
+  /** True if the write is no longer needed. This entry is then removed when the running API request completes. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -105,7 +106,7 @@ export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> 
     startWrites(state, context)
     return state
   },
-  /** Waits for writes in flight, so that the next leader sees their results. */
+  /** Waits for running status writes, so that the next leading controller sees their results. */
   async stop({ inFlight }) {
     await Promise.allSettled(inFlight.values())
   },
@@ -123,7 +124,7 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
   const isStale = entry.basedOn.includes(service.resourceVersion)
   if (isStale && isDeepStrictEqual(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
-  // Keep the backoff: a write against the same version would fail again.
+  // The last write failed and the Service has not changed since, so keep waiting for the back-off to end.
   else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, desired })
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
@@ -140,7 +141,7 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
   failures: 0,
 })
 
-/** Replaces the desired status. If the watch lags behind our last write, keeps that write's resource version. */
+/** Replaces the desired status. If the watch has not delivered the last write yet, keeps the resource version of that write. */
 function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]
@@ -148,7 +149,7 @@ function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServic
   return { ...withoutNext(entry), desired, basedOn, baseIngresses, isWritten: false, phase: "ready", isSettled: false }
 }
 
-/** Returns the latest desired status, which may be queued behind a write in flight. */
+/** Returns the newest status that is to be written for a Service, even if it still waits for an earlier write to complete. */
 function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next
@@ -158,8 +159,8 @@ function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefin
 }
 
 /**
- * Returns the ingress lists that the Service's status may have. They include the attempted one, because a write that
- * reported a failure may still have been applied.
+ * Returns the values that the Service's `status.loadBalancer.ingress` may have now. They include the value of the last
+ * attempted write, because a write that returned an error may still have been applied.
  */
 const listPossibleIngresses = ({ baseIngresses, desired }: Entry) =>
   [...baseIngresses, desired.ingress].slice(-maxBaseIngresses)

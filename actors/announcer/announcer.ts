@@ -54,6 +54,8 @@ import { withWitnessYields, logWitnessYields } from "./witness.ts"
 import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
+ * Decides which Services this node announces, and publishes their addresses and BGP routes.
+ *
  *     API actor ── facts ──►┌───────────┐── evaluate ──►┌─────────┐ one per Service,
  *     gossip ── members ───►│ announcer │◄── decided ───│ service │ below this actor
  *     threads ── reports ──►└───────────┘               └─────────┘
@@ -61,9 +63,8 @@ import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
  *                            │  prefixes ─────────► ../peers
  *                            └─ Services ─────────► ../reports
  *
- * Decides the affected Services when facts change, and publishes the result. Both steps are messages to itself (`evaluate-due`,
- * `flush`), so all changes in the mailbox are handled in one batch.
- * Recipients get only the keys that changed (`supervision/desired-state.ts`).
+ * Both steps start with a message that the actor sends to itself (`evaluate-due`, `flush`), so all changes in the mailbox are
+ * handled in one batch. Recipients get only the entries that changed (`supervision/desired-state.ts`).
  */
 export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMessage> = {
   kind: "announcer",
@@ -91,7 +92,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
   },
 }
 
-/** Recomputes and publishes derived state after a message. A part of the state that changed has a new identity. */
+/** Recomputes and publishes derived state after a message. Changes are detected by comparing the state's fields by reference. */
 function propagateChanges(before: AnnouncerState, state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const hasChanged = !isSame(before, state)
   if (hasChanged) {
@@ -99,7 +100,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
     joinWhenReady(state, context)
     if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
       state.pending.isDirty = true
-      // If the view changed, the flush follows the decisions that the change causes.
+      // If the cluster view changed, Services are decided again first, and publishing is scheduled after that.
       if (state.view === before.view) scheduleFlush(state, context)
     }
   }
@@ -113,8 +114,8 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
   (Object.keys(a) as (keyof Parts)[]).every((part) => a[part] === b[part])
 
 /**
- * Stores the endpoints of a Service. Elections use new endpoints after a delay, if all speakers apply that delay; see
- * `stabilizing-endpoints.ts`.
+ * Stores the endpoints of a Service. With fast fail-over and `externalTrafficPolicy: Local`, elections use a node's first
+ * endpoint only after a delay; see `stabilizing-endpoints.ts`.
  */
 function onEndpoints(
   state: AnnouncerState,
@@ -221,7 +222,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
       return
     case "evaluate-due":
-      // If a decision was requested, its result schedules the flush, after the decisions that are already queued.
+      // Publish now only if no decision was requested. Otherwise the replies schedule the publishing.
       if (!evaluateQueuedServices(state, context)) scheduleFlush(state, context)
       return
     case "decided":
@@ -265,7 +266,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
 
 const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced && view !== undefined
 
-/** Handles the end of the initial list, and removes the objects that it did not contain. */
+/** Handles the end of the API server's initial list. Removes cached objects that the list did not contain. */
 function onSynced(
   state: AnnouncerState,
   listed: ApiMessage & { kind: "synced" },
@@ -274,13 +275,13 @@ function onSynced(
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
   state.facts = pruneDeletedObjects(state.facts, listed)
-  // Speaker Pods are not watched.
+  // If speaker Pods are not watched, no list of them has arrived. Use an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
   decideAllServices(state, context)
 }
 
-/** Activates the newest configuration if it is acceptable. Called again while a Service blocks it. */
+/** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
 function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, configuration, facts } = state
   if (configuration.facts === undefined) return
@@ -311,8 +312,8 @@ function onSpeakerPods(
 }
 
 /**
- * Joins the gossip ring once this node has all Services and a valid configuration. Other speakers release an address as
- * soon as a better-ranked member joins, so this node must be able to announce at once.
+ * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. It must be able to announce
+ * at once, because other speakers stop announcing an address as soon as its rightful leader joins.
  */
 function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, members } = state
@@ -346,7 +347,7 @@ function logJoinBlocker(
 /** How long elections wait for a complete member list after gossip starts. */
 const memberListTimeoutMs = 2_000
 
-/** Starts the wait for the member list. The wait begins only after the join. */
+/** Starts the timer that limits the wait for a complete gossip member list. Does nothing until this node has tried to join. */
 function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<AnnouncerMessage>): void {
   if (members.joined !== undefined) context.timers.set("settle", memberListTimeoutMs, { kind: "settle" })
 }
@@ -359,7 +360,7 @@ function onMembership(state: AnnouncerState, membership: GossipMembership, conte
   yieldToWitness(state, context)
 }
 
-/** Recomputes the yielded addresses after a report from the witness or from gossip. */
+/** Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim from another node. */
 function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Context<AnnouncerMessage>): void {
   const { config, members, witness } = state
   if (config.witness === undefined || witness.report === undefined) return

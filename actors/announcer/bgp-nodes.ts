@@ -14,8 +14,8 @@ import { findIneligibleReason } from "../../decisions/announcement/node-eligibil
 export type BgpNodeCounter = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
 
 /**
- * Creates a `BgpNodeCounter` for one view of the cluster. All nodes apply the same rules, so this node can count the
- * others.
+ * Creates a function that counts the nodes that advertise a Service by BGP. All speakers apply the same rules, so the count can
+ * be computed locally.
  */
 export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNodeCounter {
   const { nodes, speakers } = view

@@ -12,7 +12,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest custom resources, and the active configuration. */
 export interface SpeakerConfiguration {
-  /** The newest resources from the API server. */
+  /** The newest configuration resources from the API server, valid or not. */
   readonly facts: ConfigurationFacts | undefined
   /** The names of all BGPPeers in the newest resources, valid or not. */
   readonly peerNames: ReadonlySet<string>
@@ -21,13 +21,13 @@ export interface SpeakerConfiguration {
   /** True if the newest custom resources were rejected. */
   readonly isStale: boolean
   readonly errors: readonly string[]
-  /** The announced Service that would lose its pool under the newest resources. */
+  /** The announced Service that caused the newest configuration to be refused, because the Service would lose its pool. */
   readonly refusedFor: ServiceKey | undefined
   /** The condition last written to the ConfigurationState. */
   readonly reported: ConfigurationCondition | undefined
   /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
-  /** Processing times of configuration changes. */
+  /** The work queue metrics of configuration changes. */
   readonly meter: WorkQueueMeter
 }
 
@@ -45,14 +45,17 @@ export const createSpeakerConfiguration = (getNowMs: () => number): SpeakerConfi
 
 /** Whether the newest custom resources become active on this node. */
 export type ConfigurationVerdict =
-  /** The resources are accepted. `notes` describes settings that have no effect. */
+  /** The configuration is accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
-  /** The resources are valid, but an announced Service would lose its pool. They are retried when the announcements change. */
+  /**
+   * The configuration is valid but refused, because an announced Service would lose its pool. It is tried again when
+   * announcements change.
+   */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 
-/** Decides whether the resources become active on this node. Otherwise the previous configuration stays active. */
+/** Decides whether the given custom resources replace the active configuration on this node. */
 function decideConfiguration(
   facts: ConfigurationFacts,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
@@ -70,7 +73,10 @@ function decideConfiguration(
   return { kind: "accepted", snapshot, notes }
 }
 
-/** Returns the condition for the ConfigurationState. A configuration that a Service blocks counts as an error. */
+/**
+ * Returns the condition for the ConfigurationState resource. A configuration that would leave an announced Service without a
+ * pool is reported as an error.
+ */
 function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
   if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
@@ -83,7 +89,7 @@ const refusalMessage = "service has no configuration under new config"
 const formatConfigurationError = ({ object, field, text }: ValidationError): string =>
   `${object.kind} ${object.name}${field === undefined ? "" : `, ${field}`}: ${text}`
 
-/** Stores newer resources without activating them. */
+/** Stores the newest configuration resources without activating them. */
 export function withConfigurationResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
@@ -93,7 +99,10 @@ export function withConfigurationResources(
   return { ...configuration, facts, peerNames: isSame ? configuration.peerNames : names }
 }
 
-/** Activates the resources if they are acceptable. Returns the new state and the verdict. */
+/**
+ * Activates the configuration resources, unless they are invalid or would leave an announced Service without a pool. Returns
+ * the new state and the verdict.
+ */
 export function applyConfigurationResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
@@ -123,7 +132,7 @@ function listErrorTexts(verdict: ConfigurationVerdict): readonly string[] {
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
-/** Logs the verdict. A configuration that is refused again because of the same Service is logged only once. */
+/** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
 export function logConfigurationVerdict(
   verdict: ConfigurationVerdict,
   { refusedFor }: SpeakerConfiguration,

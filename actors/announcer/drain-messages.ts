@@ -1,7 +1,9 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/** The announcer's reply at shutdown, sent once the layer 2 thread has the addresses to hand over. */
+/**
+ * A summary of which Services move to other nodes at shutdown. The announcer sends it after it has updated the layer 2 thread.
+ */
 export interface ShutdownPlan {
   readonly kind: "prepared"
   /** The number of Services that another node takes over. */
@@ -24,18 +26,18 @@ export interface DrainStatus {
   readonly done: boolean
 }
 
-/** One Service and protocol that this node announces, or did until it was drained. */
+/** The drain progress of one Service for one protocol (layer 2 or BGP). */
 export interface DrainedService {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]
   /**
    * The state of the Service's announcement on this node:
-   * - `announced`: this node announces it and is not drained.
-   * - `handing-over`: this node answers until `to` takes over.
-   * - `moved`: other nodes announce it.
-   * - `retained`: this node is drained and still announces it, because the next speakers do not support drains.
-   * - `unannounced`: no other node can announce it.
+   * - `announced`: this node announces the Service and is not drained.
+   * - `handing-over`: this node answers ARP and NDP until the node `to` takes over.
+   * - `moved`: other nodes announce the Service.
+   * - `retained`: this node is drained but still announces, because the speakers that would take over do not support drains.
+   * - `unannounced`: no other node can announce the Service.
    */
   readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
   /** The node that answers ARP and NDP after the drain. Absent if there is none, and for BGP. */

@@ -18,7 +18,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
-  // The view lists speakers without drain support only during a drain, so a prediction has to look them up here.
+  // Look up the speakers that do not support drains. `view` lists them only during a drain, but a prediction needs them too.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined

@@ -11,13 +11,12 @@ import { type KnownMembers, isLiveMember } from "./members.ts"
 import type { DecisionResult } from "./service.ts"
 
 /**
- * The state of a drain by command, or of a shutdown. The steps are:
- * 1. All Services are decided again.
- * 2. The layer 2 thread gets the addresses to hand over. It answers until the new leader announces, for at most two
- * seconds.
- * 3. Gossip spreads the drain, and the other speakers take over.
- * Meanwhile BGP routes get GRACEFUL_SHUTDOWN (RFC 8326), and are withdrawn 0.3 s later. A taint has the same effect,
- * but the other speakers learn of it from the API server.
+ * The state of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. The steps are:
+ * 1. The announcer repeats the election for all Services.
+ * 2. The layer 2 thread keeps answering for each address until its new leader announces it, for at most two seconds.
+ * 3. The other speakers learn of the drain through gossip, and take the addresses over.
+ * Meanwhile BGP routes get GRACEFUL_SHUTDOWN (RFC 8326), and are withdrawn 0.3 s later. A drain by Node taint works
+ * the same way, but the other speakers learn of it from the API server.
  */
 export interface DrainState {
   /** True if `troupe drain` drained this node. */
@@ -26,17 +25,23 @@ export interface DrainState {
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
-  /** The Services to decide before the drain is published. Undefined once it is published. */
+  /** The Services that need a new decision before the drain is published. Undefined if no drain is waiting to be published. */
   readonly waitingFor: Set<ServiceKey> | undefined
   /** The actor that waits for the `ShutdownPlan`, if any. */
   readonly replyTo: ActorRef<ShutdownPlan> | undefined
-  /** The start time of each hand-over whose result the layer 2 thread has not reported, by address. */
+  /**
+   * The time at which each address started to move to another node. An entry is removed when the layer 2 thread reports the
+   * result.
+   */
   readonly handingOver: Map<string, number>
-  /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
+  /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { confirmed: number; timeout: number }
 }
 
-/** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
+/**
+ * Creates the initial drain state. Its collections and counters are mutated in place, because a drain may move 10,000
+ * addresses.
+ */
 export const createDrainState = (): DrainState => ({
   isDrained: false,
   isPublished: false,
@@ -47,11 +52,11 @@ export const createDrainState = (): DrainState => ({
   handOvers: { confirmed: 0, timeout: 0 },
 })
 
-/** Returns the Services that a drain waits for: those with a running actor, or none if nothing can be decided yet. */
+/** Returns the Services that need a new decision before a drain is published: all whose actor has started. */
 export const listServicesToDecide = (records: ServiceRecords, canDecide: boolean): Set<ServiceKey> =>
   new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
-/** Stops waiting for a Service if its decision already reflects the drain. */
+/** Removes a Service from those that the drain waits for, if the Service was decided with the current drain state. */
 export function recordDrainDecision(
   { waitingFor, isLeaving, isDrained }: DrainState,
   { key, input: { view } }: DecisionResult,
@@ -74,12 +79,12 @@ export function planShutdown(records: ServiceRecords, { table }: Layer2TableStat
 }
 
 /**
- * The time after which a hand-over counts as ended without a report. The layer 2 thread ends one after two seconds, but
- * it may crash before it reports that.
+ * The time after which an address hand-over counts as ended, even if the layer 2 thread has not reported its end. The thread
+ * ends a hand-over after two seconds, but may crash before reporting it.
  */
 const handOverWithinMs = 3000
 
-/** Records the start of a hand-over when the table entry of an address changes from `before` to `after`. */
+/** Records the time at which an address starts to move to another node, based on its old and new layer 2 table entry. */
 export function recordHandOverStart(
   { handingOver }: DrainState,
   ip: string,
@@ -109,7 +114,7 @@ export const isHandingOver = (
   nowMs - (handingOver.get(ip) ?? Number.NEGATIVE_INFINITY) < handOverWithinMs ||
   report?.liveness?.handingOver?.includes(ip) === true
 
-/** Returns the nodes that are drained by command, and the live speakers that do not support drains, such as MetalLB's. */
+/** Returns the nodes that `troupe drain` has drained, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
   { isDrained }: DrainState,
   { byName }: KnownMembers,

@@ -33,8 +33,9 @@ export interface SpreadPolicyState {
 export const initialSpreadState: SpreadPolicyState = { entries: [], spread: emptySpreadAssignment }
 
 /**
- * Collects the facts for election policies. Policies are active only if all live speakers support them, because any
- * other speaker would elect a different leader. Returns undefined if no advertisement sets a policy.
+ * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Policies are active only if all live
+ * speakers support them, because any other speaker would elect a different leader. Returns undefined if no L2Advertisement sets
+ * a policy.
  */
 export function collectElectionFacts(
   config: AnnouncerConfig,
@@ -62,8 +63,8 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
     .some(({ l2Advertisements }) => l2Advertisements.some(({ election }) => election?.some(matches) === true))
 
 /**
- * Redistributes the addresses with the policy `spread` if they or their nodes changed. An unchanged result keeps its
- * identity.
+ * Recomputes which node each address gets under the election policy `spread`, if the addresses or their candidate nodes
+ * changed. An unchanged assignment remains the same object.
  */
 export function updateSpreadAssignment(
   before: SpreadPolicyState,
@@ -78,8 +79,8 @@ export function updateSpreadAssignment(
 }
 
 /**
- * Returns the input of the policy `spread`: one entry per address, sorted. For a shared address, the first Service
- * counts.
+ * Lists the addresses that the election policy `spread` distributes over the nodes, sorted. If Services share an address, the
+ * Service with the lowest key determines its entry.
  */
 function listSpreadEntries({ records, endpoints }: AnnouncerFacts, view: ClusterView): readonly SpreadPolicyAddress[] {
   const byIp = new Map<string, SpreadPolicyAddress>()
@@ -91,8 +92,8 @@ function listSpreadEntries({ records, endpoints }: AnnouncerFacts, view: Cluster
 }
 
 /**
- * Returns a Service's input for the policy `spread`, or undefined if it uses another policy. Endpoints matter only with
- * `externalTrafficPolicy: Local`.
+ * Returns a Service's address and candidate nodes for the election policy `spread`, or undefined if it does not use that
+ * policy.
  */
 function buildSpreadEntry(
   service: ServiceFacts,
@@ -108,7 +109,7 @@ function buildSpreadEntry(
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
   const nodes = listConsideredNodes(view, speakers)
-  // Preferences come first: addresses are distributed over the nodes with the highest score.
+  // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)

@@ -21,13 +21,13 @@ import { type DecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
-/** Builds the facts for the decisions on all Services, from all parts of the state. */
+/** Builds the cluster state that all announcement decisions use. Returns undefined without a valid configuration. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // Speakers without drain support are relevant only during a drain.
+  // List the speakers that do not support drains only while some node is being drained.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: Member) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveMember(member)
@@ -69,8 +69,8 @@ const listNamedInterfaces = ({ pools }: ConfigurationSnapshot): ReadonlySet<stri
   )
 
 /**
- * Returns the nodes that no BGPPeer selects, or undefined if there is no BGPPeer or one has no selector. Reads the
- * resources, because the snapshot has only the BGPPeers of this node.
+ * Returns the nodes that no BGPPeer selects. Returns undefined if there are no BGPPeers, or if one has no node selector. It
+ * reads the raw resources, because the compiled configuration contains only this node's BGPPeers.
  */
 function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): ReadonlySet<string> | undefined {
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
@@ -79,7 +79,7 @@ function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): Readonl
   return new Set(facts.nodes.values().flatMap(({ name, labels }) => (isEmptyOrMatchesAny(all, labels) ? [] : [name])))
 }
 
-/** Rebuilds the cluster-wide input of decisions (the view), and queues the Services that its changes affect. */
+/** Rebuilds the cluster state that announcement decisions use, and queues the Services that the changes affect. */
 export function refreshClusterView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
@@ -87,7 +87,8 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return decideAllServices(state, context)
-  // Evaluate even if no Service is affected, because `spread` and the headers of the desired states may have changed.
+  // Schedule an evaluation even if no Service is affected. The `spread` assignment or the layer 2 and BGP settings may have
+  // changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -95,7 +96,8 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   const { facts, pending } = state
   const change = compareViews(before, view)
   if (change === "all") return queueAll(state)
-  // Reports include the number of nodes that advertise a Service, which also depends on the nodes that each BGPPeer selects.
+  // The `reports` actor needs the number of nodes that advertise each Service. That number also changes with the BGPPeers' node
+  // selectors, even if no decision changes.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -104,7 +106,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
-    // Queue a Service whose decision is still pending, too. That decision is based on the previous state of the cluster.
+    // Also queue a Service whose decision is still running, because that decision uses the previous cluster state.
     if (
       decided === undefined ||
       requested !== undefined ||
@@ -121,19 +123,19 @@ function logElection(
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
   if (now.kind === "on") return log.info("election policies are active", { event: "electionPolicies" })
-  log.warn("election policies are off; MetalLB's hash elects the leaders", {
+  log.warn("layer 2 election policies are off; announcing nodes are chosen by hash, as in MetalLB", {
     event: "electionPolicies",
     reason: now.reason,
   })
 }
 
-/** Queues all Services for a new decision. */
+/** Queues all Services for a new announcement decision. */
 export function decideAllServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
-/** Queues a Service whose own facts changed. */
+/** Queues a Service for a new announcement decision, because the Service or its endpoints changed. */
 export function decideOneService(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): void {
   const record = state.facts.records.get(key)
   if (record === undefined || !scheduleEvaluation(state, context)) return
@@ -153,7 +155,10 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
   pending.deciding.add(key)
 }
 
-/** Schedules an evaluation behind the queued messages. Returns false if nothing can be decided yet. */
+/**
+ * Schedules the evaluation of queued Services after the messages that are already in the mailbox. Returns false until the
+ * initial list is complete and a configuration is valid.
+ */
 function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   if (!facts.isSynced || view === undefined) return false
   if (!pending.isEvaluating) context.send(context.self, { kind: "evaluate-due" })
@@ -161,7 +166,7 @@ function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: C
   return true
 }
 
-/** Requests a decision for each queued Service. Returns false if no request was sent. */
+/** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
 export function evaluateQueuedServices(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
@@ -172,7 +177,7 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
   return requestCount > 0
 }
 
-/** Recomputes the common election of Services that share an address, and queues those for which it changed. */
+/** Recomputes the joint election of Services that share an address, and queues each Service whose result changed. */
 function renewSharing(state: AnnouncerState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
@@ -193,7 +198,7 @@ function renewSharing(state: AnnouncerState): void {
   }
 }
 
-/** Updates the distribution for the policy `spread`, once per batch. */
+/** Recomputes which node each address gets under the election policy `spread`, and queues the affected Services. */
 function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
@@ -204,7 +209,10 @@ function renewSpread(state: AnnouncerState): void {
   queueAffected(state, view, state.view)
 }
 
-/** Requests one decision. Returns false if the actor has not started; its start queues the Service again. */
+/**
+ * Asks a Service's actor for an announcement decision. Returns false if it cannot decide yet, for example before it has
+ * started.
+ */
 function requestDecision(
   { facts, view, pending }: AnnouncerState,
   key: ServiceKey,
@@ -218,7 +226,10 @@ function requestDecision(
   return true
 }
 
-/** Stores a changed Service and queues it. A new managed Service gets an actor. */
+/**
+ * Stores a changed Service and queues it for an announcement decision. Starts an actor for a new LoadBalancer Service of this
+ * class.
+ */
 export function onServiceChanged(
   state: AnnouncerState,
   key: ServiceKey,
@@ -244,20 +255,23 @@ export function onServiceChanged(
   decideOneService(state, key, context)
 }
 
-/** The number of starts of a Service's actor after which its missing decision no longer blocks publishing. */
+/** If a Service's actor starts more often than this without deciding, the announcer publishes the other Services without it. */
 const maxBlockingStarts = 3
 
-/** Queues a Service whose actor has started. Returns true if it has crashed so often that it stops blocking publishing. */
+/**
+ * Queues a Service for a decision after its actor has started. Returns true if the actor has crashed so often that the
+ * announcer now publishes the other Services without waiting for this one.
+ */
 export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): boolean {
   const record = state.facts.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service instead of deciding it now, because the policy `spread` has to place its address first.
+  // Queue the Service instead of deciding it now, because the election policy `spread` must first assign its address to a node.
   decideOneService(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
-/** Stores a decision, and marks the addresses and prefixes that it may have changed. */
+/** Stores a Service's announcement decision, and queues the affected addresses and prefixes for publishing. */
 export function onServiceDecided(
   { config, facts, pending }: AnnouncerState,
   message: DecisionResult,

@@ -11,7 +11,7 @@ import type { Announcement } from "../../decisions/announcement/transition.ts"
 import type { DecisionInput, DecisionRequest, AnnouncementOutcome } from "./service.ts"
 import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
-/** The newest facts from the API server, and the newest decision for each Service. */
+/** The announcer's cache of Services, endpoints and Nodes, with the newest decision for each Service. */
 export interface AnnouncerFacts {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: ServiceRecords
@@ -24,8 +24,8 @@ export interface AnnouncerFacts {
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
   /**
-   * The Services whose endpoints the current API actor has sent. All other endpoints are removed after its initial
-   * list.
+   * The Services whose endpoints the watch has delivered since it last started. The endpoints of all other Services are removed
+   * when the initial list is complete.
    */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
@@ -47,7 +47,7 @@ export interface ServiceRecord {
   starts: number
   /** The newest decision for the Service. It is kept while the Service's actor restarts. */
   decided: AnnouncementOutcome | undefined
-  /** The inputs of the newest decision that was requested from the Service's actor and has not arrived. */
+  /** The inputs of the latest decision request to the Service's actor. Undefined once the actor has replied. */
   requested: DecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
@@ -90,7 +90,7 @@ export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | 
   return { ...facts, nodes }
 }
 
-/** Marks the facts as synced, and removes the Nodes and endpoints that the initial list did not contain. */
+/** Removes the Nodes and endpoints that the API server's initial list did not contain, and sets `isSynced`. */
 export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage & { kind: "synced" }): AnnouncerFacts {
   const { endpoints, stabilizing, listedEndpoints } = facts
   for (const known of [endpoints, stabilizing])
@@ -99,7 +99,7 @@ export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage 
   return { ...facts, nodes, isSynced: true }
 }
 
-/** Changes a record and keeps the indexes up to date. */
+/** Updates a Service's record, and the indexes that find Services by address and by prefix. */
 export function updateServiceRecord(
   { byAddress, byPrefix }: AnnouncerFacts,
   key: ServiceKey,
@@ -117,7 +117,7 @@ export function updateServiceRecord(
 export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
-/** Returns the facts that a Service is decided from. */
+/** Collects the inputs for deciding whether this node announces a Service. */
 export const buildDecisionInput = (
   { endpoints }: AnnouncerFacts,
   key: ServiceKey,

@@ -14,7 +14,7 @@ interface JoinState {
 const maxNamed = 5
 
 /**
- * Describes why this node has not joined all other speakers in gossip. The text follows "waiting for". Returns
+ * Describes what this speaker needs before it can join all other speakers in gossip, as text to follow "waiting for". Returns
  * undefined if it has joined, or if gossip is off.
  */
 export function describeJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
@@ -22,7 +22,7 @@ export function describeJoinBlocker({ config, facts, configuration, members }: J
   if (config.gossip === undefined) return undefined
   if (!facts.isSynced || speakerAddresses === undefined) {
     const { connected = true, reason } = facts.connection ?? {}
-    return connected ? "the initial list from the API server" : `the API server: ${reason}`
+    return connected ? "the initial sync with the API server" : `the API server: ${reason}`
   }
   if (configuration.snapshot === undefined) return "a valid configuration"
   if (speakerAddresses.length === 0) return "the addresses of the speaker Pods (the API server lists none)"

@@ -11,21 +11,24 @@ import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownMembers, decideLiveness, toSegmentMemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
-/** The desired state of the layer 2 thread, and its last report. */
+/** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
 export interface Layer2TableState {
-  /** The address table. Until it is published, it holds the previous announcer's table, which the thread still uses. */
+  /**
+   * The addresses that the layer 2 thread should answer for. After a restart of the announcer, it holds the restored table
+   * until a new one is published.
+   */
   readonly table: DesiredState<Layer2TableHeader, Ip, Layer2Address>
-  /** True if the layer 2 thread started before there was an address table, and still waits for it. */
+  /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
   /**
-   * The time at which this node took over each address that the layer 2 thread's report does not list yet. Mutated in
-   * place.
+   * The time at which this node recently took over each address. It covers the delay until the layer 2 thread's next report.
+   * Mutated in place.
    */
   readonly taken: Map<Ip, number>
   /**
-   * The time at which this node yielded each address that the layer 2 thread's report does not list yet. Mutated in
-   * place.
+   * The time at which this node recently yielded each address to another host. It covers the delay until the layer 2 thread's
+   * next report. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -38,13 +41,15 @@ export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2
   yielded: new Map(),
 })
 
-/** How long a take-over or yield is remembered if no report of the layer 2 thread lists it. */
+/** How long the announcer remembers that an address was taken over or yielded. By then the layer 2 thread's report shows it. */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
-/** Stores a report of the layer 2 thread, and drops the expired take-overs and yields. */
+/**
+ * Stores the layer 2 thread's periodic report. Forgets take-overs and yields of addresses that are older than `reportWithinMs`.
+ */
 export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
@@ -55,7 +60,10 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
   }
 }
 
-/** Records a take-over or yield. The thread's report follows up to one second later. */
+/**
+ * Records that this node took over an address or yielded it to another host. The layer 2 thread's periodic report shows the
+ * change only up to one second later.
+ */
 export function recordOwnershipChange(
   { taken, yielded }: Layer2TableState,
   { event }: Layer2Event,
@@ -69,7 +77,7 @@ export function recordOwnershipChange(
   to.set(ip, nowMs)
 }
 
-/** Returns predicates for the addresses that this node has taken over or yielded. */
+/** Returns two functions that test whether this node has just taken an address over, or has yielded it to another host. */
 export function findOwnershipChanges({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
@@ -78,11 +86,11 @@ export function findOwnershipChanges({ report, taken, yielded }: Layer2TableStat
   }
 }
 
-/** The facts from which an entry of the layer 2 address table is built, besides the previous entry. */
+/** The inputs for computing an entry of the layer 2 address table. */
 export interface Layer2TableFacts {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
-  /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
+  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
@@ -91,8 +99,8 @@ export interface Layer2TableFacts {
 }
 
 /**
- * Returns the table entry of an address, or undefined if this node has no role for it. A shared address stays until its last
- * Service is removed, and is announced on the interfaces of all its Services.
+ * Returns the layer 2 table entry of an address, or undefined if this node neither announces it, stands by for it nor hands it
+ * over. A shared address is announced on the interfaces of all its Services.
  */
 export function buildLayer2TableEntry(
   ip: Ip,
@@ -124,7 +132,7 @@ export function buildLayer2TableEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // If no other node leads, or this one cannot serve any more, the thread stops answering at once.
+  // Without an entry, the layer 2 thread stops answering at once. Keep an entry only while another node is taking over.
   if (
     before === undefined ||
     (before.role === "standby" && !handingOver.has(ip)) ||
@@ -136,7 +144,7 @@ export function buildLayer2TableEntry(
     : undefined
 }
 
-/** Returns the settings of the layer 2 thread that belong to no address. */
+/** Returns the part of the layer 2 address table that applies to all addresses: the fail-over and conflict settings. */
 export function buildLayer2TableHeader(
   config: AnnouncerConfig,
   byName: KnownMembers["byName"],

@@ -16,7 +16,7 @@ export interface KnownMembers {
   readonly membership: GossipMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
   readonly byName: ReadonlyMap<string, Member>
-  /** The time of the last push/pull request, by member. */
+  /** The time at which this node last requested a gossip state exchange (push/pull) with each member. */
   readonly lastSyncMs: ReadonlyMap<string, number>
 }
 
@@ -25,11 +25,11 @@ export interface KnownMembers {
  * So elections keep the previous list until gossip has found all speaker Pods, or until a time-out.
  */
 export interface GossipMembership {
-  /** The live speakers that elections count. */
+  /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
-  /** The newest list from gossip, accepted or not. Undefined if gossip has not reported since it started. */
+  /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
   readonly received?: readonly Member[]
-  /** True once the start-up wait is over. */
+  /** True once elections no longer wait for a complete gossip member list after a start. */
   readonly isSettled: boolean
 }
 
@@ -43,12 +43,12 @@ export const initialMembers: KnownMembers = {
   lastSyncMs: new Map(),
 }
 
-/** Restarts the start-up wait after a restart of the gossip thread. */
+/** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
 export const restartMembership = ({ speakers }: GossipMembership): GossipMembership => ({ speakers, isSettled: false })
 
 /**
- * Stores a member list, and accepts it if it is complete or the start-up wait is over. `speakerAddresses` is undefined
- * until the Pods are listed.
+ * Stores a gossip member list. Elections start to use it once it includes all speakers or the start-up wait is over.
+ * `speakerAddresses` is undefined until the speaker Pods are listed.
  */
 export function receiveMembers(
   membership: GossipMembership,
@@ -60,7 +60,7 @@ export function receiveMembers(
   return acceptMembers({ ...membership, received })
 }
 
-/** Ends the start-up wait and uses the current member list. */
+/** Makes elections use the latest gossip member list, and ends the start-up wait for a complete list. */
 export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)), received, isSettled: true }
@@ -90,9 +90,9 @@ function listsAllSpeakers(
 const syncIntervalMs = 5_000
 
 /**
- * Handles a member that announces an address of this node. One of the two has missed a drain or a claim, and gossip's
- * periodic push/pull takes 30 seconds or more. `syncWith` names the member for an immediate push/pull. It is undefined
- * for other events, and after a recent request.
+ * Decides whether to exchange gossip state (push/pull) at once with a member that also announces one of this node's addresses.
+ * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `syncWith` is that member's
+ * name, or undefined if the event is of another kind or an exchange was requested recently.
  */
 export function withContestedAddresses(
   members: KnownMembers,
@@ -102,7 +102,7 @@ export function withContestedAddresses(
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
-  // Send one push/pull request per member, however many addresses it contests.
+  // Request only one gossip state exchange per member, even if the member announces several of this node's addresses.
   if (lastSyncMs.has(by)) return { next: members, syncWith: undefined }
   return { next: { ...members, lastSyncMs: lastSyncMs.set(by, nowMs) }, syncWith: by }
 }
@@ -120,8 +120,8 @@ export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, 
 }
 
 /**
- * Returns whether fast fail-over is on, or the reason why it is off. All live speakers must support it, or one would
- * keep answering after a take-over. Returns undefined if it is not configured.
+ * Returns "on" if fast fail-over is active, the reason if it is off, or undefined if it is not configured. It is active only if
+ * all live speakers support it, because any other speaker would keep answering for an address that was taken over.
  */
 export function decideLiveness(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
@@ -137,8 +137,8 @@ export function decideLiveness(
 }
 
 /**
- * Applies an accepted member list. `byName` also keeps dead members whose Node exists, and keeps its identity if it is
- * unchanged.
+ * Stores the gossip membership and, once the start-up wait is over, rebuilds `byName` from it. A member that gossip has dropped
+ * stays in `byName` as dead while its Node exists. An unchanged `byName` remains the same object.
  */
 export function withMembership(
   members: KnownMembers,
@@ -167,8 +167,8 @@ export function withMembership(
 }
 
 /**
- * Returns the nodes that have a speaker Pod, as dead members. A speaker that gossip never listed may be in a separate
- * gossip ring, and its announcements are not address conflicts.
+ * Returns a dead gossip member for each node that has a speaker Pod. A speaker that never joined this gossip cluster is then
+ * still recognized as a speaker, and its announcements are not reported as address conflicts.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,
@@ -183,7 +183,10 @@ function buildMembersFromPods(
   })
 }
 
-/** Returns a member's metadata. A restarted or dead member keeps its previous subnets and claims. */
+/**
+ * Returns a member's gossip metadata. Subnets and address claims that are missing, as after a restart, keep their previous
+ * values.
+ */
 function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before

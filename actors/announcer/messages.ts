@@ -20,7 +20,7 @@ import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.t
 /** The messages that other actors send to the announcer. */
 export type AnnouncerCommand =
   | ApiMessage
-  /** The API actor has stopped. Its successor sends all objects again. */
+  /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
   | { readonly kind: "api-exited" }
   | Members
   | Layer2Report
@@ -30,18 +30,18 @@ export type AnnouncerCommand =
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The `peers` or `reports` actor has started or restarted, and needs its full state. */
   | { readonly kind: "peers-started" | "reports-started" }
-  /** The last valid configuration before the announcer crashed. It stays active if the current one is invalid. */
+  /** Restores the last valid configuration after a restart of the announcer. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
-   * Restores the layer 2 address table from before the announcer crashed. A layer 2 thread that starts before the first
-   * decisions gets this table.
+   * Restores the layer 2 address table after a restart of the announcer. If the layer 2 thread restarts before all Services are
+   * decided again, it gets this table.
    */
   | { readonly kind: "restore"; readonly saved: SavedDesiredState<Layer2TableHeader, Ip, Layer2Address> | undefined }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
-  /** Hands all addresses over before a shutdown. The BGP thread closes its sessions separately. */
+  /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
   | { readonly kind: "get-service-details"; readonly key: ServiceKey; readonly replyTo: ActorRef<ServiceDetails> }
   | {
@@ -55,8 +55,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface StatusQuery {
   /**
-   * Selects one Service, with reasons for every node. Without it, the reasons in a large cluster cover only the best-ranked
-   * nodes.
+   * Selects one Service, and lists the election reasons for every node. If absent, a large cluster lists reasons only for the
+   * best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -82,7 +82,7 @@ export interface SpeakerStatus extends PeersStatus {
   readonly interfaces: readonly string[]
   /** The state of fast fail-over. Absent if it is not configured. */
   readonly liveness?: LivenessStatus
-  /** The state of the election policies. Absent if no L2Advertisement sets one. */
+  /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: ElectionPoliciesStatus
   /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
   readonly witness?: WitnessStatus
@@ -94,14 +94,14 @@ export interface SpeakerStatus extends PeersStatus {
   readonly continue?: string
 }
 
-/** The state of the election policies. */
+/** Whether the layer 2 election policies, such as `sticky` and `spread`, are in effect. */
 export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
-  /** The reason why the election policies are off. */
+  /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
   /**
-   * The number of addresses that this node claims under the policy `sticky`, including claims that do not fit into its
-   * gossip metadata.
+   * The number of addresses that this node claims under the election policy `sticky`. It includes claims that are not published
+   * because the gossip metadata is full.
    */
   readonly claims: number
 }
@@ -109,7 +109,7 @@ export interface ElectionPoliciesStatus {
 /** The last report of the witness (the external store that detects split brains), and its effect on this node. */
 export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
-  /** The addresses that this node does not announce, because the witness has a newer claim from another node. */
+  /** The addresses that this node does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yielded: readonly string[]
 }
 
@@ -129,11 +129,11 @@ interface ConfigurationStatus {
 }
 
 interface GossipStatus {
-  /** The gossip members. A large ring is truncated, and members that are not alive come first. */
+  /** The gossip members. In a large cluster the list is truncated, with dead and suspect members first. */
   readonly members: readonly Member[]
   /** How many members are left out, and how many of those are alive. Absent if all are listed. */
   readonly omitted?: { readonly members: number; readonly alive: number }
-  /** The live speakers that elections count. */
+  /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: readonly string[]
   /** True once the speaker has stopped waiting for a complete member list after its start. */
   readonly settled: boolean
@@ -151,7 +151,7 @@ export interface ServiceStatus {
     readonly interfaces?: "all" | readonly string[]
     readonly leader?: string
   }
-  /** The decision with its reasons as data. */
+  /** The announcement decision and its reasons in structured form. */
   readonly verdict: ServiceVerdict
 }
 
@@ -171,7 +171,7 @@ export interface SpeakerMetrics extends PeersStatus {
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: IneligibleReason
-  /** Counts hand-overs that the new leader confirmed (`confirmed`), and those that timed out. */
+  /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
   readonly policies?: ElectionPoliciesStatus

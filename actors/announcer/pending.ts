@@ -2,33 +2,32 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The announcer's work queues. Changed in place. */
+/** The Services, addresses and prefixes that the announcer still has to decide or publish. Mutated in place. */
 export interface PendingDecisions {
   /** The Services whose announcement must be decided again. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message is in the mailbox. */
   isEvaluating: boolean
-  /** Addresses whose Services changed, so that their `SharedAddress` may be out of date. */
+  /** The addresses whose Services changed. The joint election of the Services that share each address must be recomputed. */
   readonly sharing: Set<Ip>
-  /**
-   * The addresses whose entry in the layer 2 table must be computed again. The next two sets do the same for the
-   * prefixes of the `peers` actor and the Services of the `reports` actor.
-   */
+  /** The addresses whose entry in the layer 2 table must be computed again. */
   readonly addresses: Set<Ip>
+  /** The prefixes whose BGP routes must be computed again. */
   readonly prefixes: Set<string>
+  /** The Services that must be sent to the `reports` actor again. */
   readonly reports: Set<ServiceKey>
   /**
-   * Services without a first decision. They block publishing: a table without them would remove addresses that the
-   * previous announcer had published.
+   * The Services that have no decision yet. Nothing is published until this set is empty. Otherwise a restarted announcer would
+   * withdraw their addresses.
    */
   readonly undecided: Set<ServiceKey>
-  /** True if an input of the published state has changed since the last `flushPublications`. */
+  /** True if the layer 2 address table or the BGP routes may have changed since they were last published. */
   isDirty: boolean
   /** True while a `flush` message is in the mailbox. */
   isFlushScheduled: boolean
   /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined
-  /** Queue and processing times of decisions. */
+  /** The work queue metrics of announcement decisions. */
   readonly deciding: WorkQueueMeter
 }
 

@@ -17,14 +17,14 @@ import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { buildWitnessCommand } from "./witness.ts"
 
-/** Schedules `flushPublications` behind the queued messages, if anything has changed. */
+/** Schedules `flushPublications` to run after the messages that are already in the mailbox, if there is a change to publish. */
 export function scheduleFlush({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
   context.send(context.self, { kind: "flush" })
 }
 
-/** Publishes the addresses and prefixes that changed since the last flush. */
+/** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
 export function flushPublications(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
@@ -37,18 +37,21 @@ export function flushPublications(state: AnnouncerState, context: Context<Announ
   scheduleReports(pending, context)
 }
 
-/** Schedules an update to the `reports` actor. A burst of changes delays it, up to a deadline. */
+/** Schedules a debounced update to the `reports` actor. Further changes postpone the update, but not past a deadline. */
 function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
-  // Do not postpone the timer past the deadline.
+  // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
   if (nowMs + reportWithinMs <= pending.reportDeadlineMs) timers.set("reports", reportWithinMs, { kind: "reports-due" })
 }
 
 const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
-/** Returns the inputs of the desired states besides the decisions. A change of any of them causes a flush. */
+/**
+ * Returns the state, besides the Service decisions, on which the layer 2 address table and the BGP routes depend. Both are
+ * published again when it changes.
+ */
 export const getPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
   byName: members.byName,
@@ -60,7 +63,8 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // The first table replaces that of the previous announcer, so it waits until all elections have used a member list.
+    // Publish the first address table only after all elections have used a gossip member list. It replaces the table from before
+    // the restart, so wrong results would move addresses.
     if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -94,7 +98,7 @@ function sendTable(
 
 function publishRoutes(state: AnnouncerState, view: ClusterView, context: Context<AnnouncerMessage>): void {
   const { config, configuration, facts, routes, pending } = state
-  // When the speaker stops, the BGP thread shuts its sessions down with the routes that it has.
+  // During a shutdown, leave the routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
   for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
   const ineligibleReason = findIneligibleReason(view, view.nodeName)
@@ -115,10 +119,13 @@ function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): P
   return distinct.size === 0 ? undefined : [...distinct.values()]
 }
 
-/** The names of the desired states that the announcer publishes: for the layer 2 thread, `peers` and `reports`. */
+/** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
 export const publishTopics = ["table", "routes", "services"] as const
 
-/** Sends one of the announcer's desired states to its recipients again: in full, or only its version. */
+/**
+ * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
+ * only the version, so that recipients can detect a missed update.
+ */
 export function resendDesiredState(
   state: AnnouncerState,
   topic: string,
@@ -136,10 +143,10 @@ export function resendDesiredState(
   }
 }
 
-/** Updates the `sticky` claims, and sets a timer for the next one. */
+/** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
 export function updateStickyClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // Until the first table is published, the claims of the previous announcer stay.
+  // After a restart, keep the existing claims until all Services are decided and the layer 2 address table is published.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
@@ -159,7 +166,7 @@ export function publishNodeMeta(state: AnnouncerState, context: Context<Announce
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
-/** Sends the announced addresses to the witness if they changed. */
+/** Sends the addresses that this node announces to the split-brain witness, if they changed. */
 export function publishToWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, witness, layer2 } = state
   const command = config.witness && buildWitnessCommand(witness, layer2)
@@ -186,7 +193,10 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
   context.send(state.config.reports, next)
 }
 
-/** Publishes a drain once all Services reflect it: first to the layer 2 thread, then to gossip. */
+/**
+ * Publishes the start or end of a drain to the layer 2 thread, and marks it for this node's gossip metadata. Call it once all
+ * Services have been decided again.
+ */
 export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   flushPublications(state, context)
   const { drain, facts, layer2 } = state
@@ -203,12 +213,12 @@ export function subscribeToLayer2(
   if (livenessConfig !== undefined) context.send(layer2, { kind: "subscribe-events", to: context.self })
 }
 
-/** Sends the full table to a layer 2 thread that has started. */
+/** Sends the full address table to the layer 2 thread after the thread has started or restarted. */
 export function resendLayer2Table(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Gossip may not know yet that the leaders of these addresses have failed.
+  // Tell the thread which addresses this node took over. Gossip may not know yet that their previous nodes have failed.
   const taken = new Set(
     [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )

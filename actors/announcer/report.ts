@@ -10,8 +10,8 @@ import type { KnownMembers } from "./members.ts"
 import type { WitnessSyncState } from "./witness.ts"
 
 /**
- * Yields each Service of `keys` as the `reports` actor needs it. The value is undefined if the Service is gone or not
- * decided yet.
+ * Yields each given Service with its announcement, for the `reports` actor. The value is undefined if the Service was deleted
+ * or has no decision yet.
  */
 export function* listReportedServices(
   keys: readonly ServiceKey[],
@@ -35,7 +35,7 @@ export function* listReportedServices(
   }
 }
 
-/** Collects the state of gossip, layer 2 and the witness for the `reports` actor. */
+/** Collects the state of gossip, layer 2 and the split-brain witness, which the `reports` actor uses to detect problems. */
 export function collectNetworkState(
   { byName }: KnownMembers,
   { report }: Layer2TableState,

@@ -4,7 +4,7 @@ import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 
-/** This speaker's facts about one Service, for `troupe diagnose`. */
+/** What this speaker knows about one Service, for `troupe diagnose`. */
 export interface ServiceDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
@@ -14,7 +14,7 @@ export interface ServiceDetails {
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
-/** The addresses, ports and endpoints that a probe checks. */
+/** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
 export interface ProbedService {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
@@ -23,7 +23,7 @@ export interface ProbedService {
   readonly leader?: string
 }
 
-/** Collects the facts about the Service `key`. */
+/** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
 export function collectServiceDetails(
   { records, endpoints, nodes }: AnnouncerFacts,
   members: ServiceDetails["members"],

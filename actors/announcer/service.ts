@@ -33,7 +33,9 @@ export interface DecisionResult {
   readonly input: DecisionInput
 }
 
-/** The part of a decision that the announcer keeps. Reasons are recomputed on request. */
+/**
+ * The result of a Service's announcement decision, without the reasons. The reasons are recomputed when a status is requested.
+ */
 export interface AnnouncementOutcome {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
@@ -48,7 +50,7 @@ export interface AnnouncementOutcome {
   readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
-  /** True if another node is the leader, and this node can keep answering until that node takes over. */
+  /** True if another node has won the election, and this node can keep answering ARP and NDP until that node takes over. */
   readonly canHandOver: boolean
   /** True if this node does not announce the Service in layer 2 because its speaker is stopping. */
   readonly isStopping: boolean
@@ -65,11 +67,11 @@ interface ServiceConfig {
 
 interface ServiceState {
   readonly config: ServiceConfig
-  /** The previous decision. Undefined before the first one. */
+  /** The announcement and the warnings from this actor's previous decision. Absent before the first decision. */
   readonly last?: { readonly announcement: Announcement | undefined; readonly warnings: readonly string[] }
 }
 
-/** Decides one Service on this node, emits its Events and log lines, and sends the result to the announcer. */
+/** Decides whether this node announces one Service, emits the Events and log lines, and sends the result to the announcer. */
 export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
@@ -130,13 +132,16 @@ function buildOutcome(
   }
 }
 
-/** Describes the reasons that come from election policies, for the log. */
+/** Describes how election policies, such as `sticky` or `spread`, affected the decision. The texts are for the log. */
 const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
     : []
 
-/** Returns a warning for each selected interface that is a bridge or bond port, unless its master is selected too. */
+/**
+ * Returns a warning for each interface in the L2Advertisements that is a port of a bridge or bond, unless that bridge or bond
+ * is listed too.
+ */
 function listPortWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []

@@ -17,13 +17,16 @@ const shortDelayMs = 1_000
 /** The endpoints of a Service, some of which are too new to be used in elections. */
 export interface StabilizingEndpoints {
   readonly all: EndpointFacts
-  /** When each waiting node got its first endpoint, on the monotonic clock. */
+  /** The time at which each node with delayed endpoints got its first endpoint, on the monotonic clock. */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** When the next delay ends, on the monotonic clock. */
+  /** The time at which elections start to use the next delayed endpoint, on the monotonic clock. */
   readonly dueMs: number
 }
 
-/** Splits `all` into the endpoints that elections use now and those that are delayed. `stabilizing` is absent if none is delayed. */
+/**
+ * Holds back endpoints that are too new to be used in elections. Returns the usable endpoints as `counted`, and the state of
+ * the delay as `stabilizing` if any endpoint is held back.
+ */
 export function selectStableEndpoints(
   all: EndpointFacts,
   before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: StabilizingEndpoints | undefined },

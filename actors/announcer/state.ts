@@ -17,8 +17,8 @@ import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { initialWitnessSyncState, type WitnessSyncState } from "./witness.ts"
 
 /**
- * The announcer's state. Each part has its own file. A changed part is replaced by a new object, unless its comment
- * says that it is changed in place.
+ * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
+ * documented as mutated in place.
  */
 export interface AnnouncerState {
   readonly config: AnnouncerConfig
@@ -29,7 +29,7 @@ export interface AnnouncerState {
   sticky: StickyClaims
   witness: WitnessSyncState
   drain: DrainState
-  /** The cluster-wide input of decisions. Undefined without a valid configuration. */
+  /** The cluster state that all announcement decisions use. Undefined without a valid configuration. */
   view: ClusterView | undefined
   spreadPolicy: SpreadPolicyState
   readonly pending: PendingDecisions

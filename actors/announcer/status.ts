@@ -51,7 +51,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
   })
 }
 
-/** The size of a status page. A page ends when the JSON of its Services is this long. */
+/** The size limit of one page of the speaker's status, measured as the JSON length of its Services. */
 const pageBytes = 48_000
 const maxListedMembers = 64
 
@@ -77,7 +77,7 @@ function buildServicePage(
     const { service, decided, shared, requested } = facts.records.get(key) ?? {}
     if (decided === undefined || (query.services === "announced" && decided.announcement === undefined)) continue
     if (bytes >= pageBytes) return { services, continue: key }
-    // If no node leads, list the reasons of all nodes, because they show the cause.
+    // If no node won the election, evaluate all nodes instead of only the best-ranked ones, so that the status shows the cause.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
     const verdict = decideService(service, facts.endpoints.get(key), view, { shared, shortlist })

@@ -10,45 +10,50 @@ import type { KnownMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
- * The state of the election policy `sticky`, and the node metadata last sent to gossip. A node claims the addresses
- * that it answers for, and elections rank the newest claim first.
+ * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
+ * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
 export interface StickyClaims {
-  /** This node's claims and their timing. Undefined before the first layer 2 table is published. */
+  /**
+   * The addresses that this node claims, and the timing of new claims. Undefined until the layer 2 address table is first
+   * published.
+   */
   readonly claiming: StickyClaimState | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
 export const initialStickyClaims: StickyClaims = { claiming: undefined, nodeMeta: undefined }
 
-/** An address with the policy `sticky` that this node answers for. */
+/** An address that this node answers for and that uses the election policy `sticky`, which keeps it on its current node. */
 export interface StickyAddress {
-  /** True if this node would also lead without any claim, with all nodes alive. */
+  /** True if this node would also win the election if all nodes were alive and none had a `sticky` claim. */
   readonly isDefaultLeader: boolean
-  /** True after a take-over from a failed leader. Such an address is claimed at once. */
+  /** True if this node has just taken the address over from a failed node. It then claims the address without the usual delay. */
   readonly isTakenOver: boolean
 }
 
-/** This node's `sticky` claims, and the times that decide when it makes new ones. */
+/** The addresses that this node claims under the election policy `sticky`, and the timing of new claims. */
 export interface StickyClaimState {
-  /** This node's claims, most important first, because the gossip metadata drops claims that do not fit. */
+  /** This node's claims to addresses, most important first, because the last ones are dropped if the gossip metadata is full. */
   readonly claims: readonly NodeMetaClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /** The time at which this node's next claim is due, or infinity. */
+  /**
+   * The time at which this node next claims an address under the election policy `sticky`, or infinity if no claim is pending.
+   */
   readonly dueMs: number
 }
 
 /**
- * The delay before this node claims an address. In a gossip partition, one of two leaders on a segment yields within
- * 1.5 seconds. An earlier claim would outlast the partition.
+ * The delay before this node claims an address under the election policy `sticky`. If gossip is partitioned, two nodes may
+ * announce the address for up to 1.5 seconds. The one that then yields must not have claimed it.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes this node's claims. A new claim gets a higher epoch than any known claim, so after a partition the node that
- * took the address over wins.
+ * Computes which addresses this node claims under the election policy `sticky`. A new claim gets a higher epoch (sequence
+ * number) than all known claims to the address. After a partition, the node that took the address over therefore keeps it.
  */
 export function advanceStickyClaims(
   before: Pick<StickyClaimState, "claims" | "sinceMs">,
@@ -75,7 +80,8 @@ export function advanceStickyClaims(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Existing claims keep their position. If one were dropped from the metadata, its address would move.
+  // Keep existing claims ahead of new ones. The gossip metadata drops the last claims when it is full, and their addresses could
+  // move.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -85,22 +91,25 @@ export function advanceStickyClaims(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/** The delay between a take-over and its `sticky` claim, so that several take-overs are claimed in one update. */
+/**
+ * The delay before this node publishes its claim (election policy `sticky`) to an address that it took over. It batches several
+ * take-overs into one gossip update.
+ */
 export const takeoverClaimDelayMs = 10
 
-/** The facts from which this node's `sticky` claims are computed. */
+/** The inputs for computing which addresses this node claims under the election policy `sticky`. */
 export interface StickyClaimInput {
   readonly nodeName: string
   readonly records: ServiceRecords
   readonly members: Pick<KnownMembers, "byName" | "membership">
   readonly layer2: Layer2TableState
-  /** Addresses that this node leads but yields, because the witness has a newer claim from another node. */
+  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
- * Computes the claims to publish. Elections use only published claims, also on this node, so all speakers have the same
- * input.
+ * Computes the address claims that this node publishes in gossip for the election policy `sticky`. Elections use only published
+ * claims, even this node's own, so that all speakers have the same input.
  */
 export function computeStickyClaims(
   before: StickyClaimState | undefined,
@@ -120,7 +129,10 @@ export function computeStickyClaims(
   return advanceStickyClaims({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/** Returns this node's claims. After a restart of the announcer, they are read back from gossip. */
+/**
+ * Returns the addresses that this node claims under the election policy `sticky`. After a restart, they are read back from
+ * gossip.
+ */
 const getOwnClaims = (
   claiming: StickyClaimState | undefined,
   nodeName: string,
@@ -130,7 +142,10 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/** Returns the `sticky` addresses that this node answers for. A node without a link holds none. */
+/**
+ * Returns the addresses with the election policy `sticky` that this node answers for. The result is empty if the node has no
+ * usable interface.
+ */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: StickyClaimInput,
   nowMs: number,
@@ -142,7 +157,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Only a new take-over renews the claim. Otherwise both sides of a partitioned segment would raise their epochs forever.
+    // Count only a recent take-over. Otherwise the nodes on both sides of a network partition would outbid each other's claims
+    // forever.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -160,7 +176,7 @@ export function buildOwnNodeMeta(
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // Wait for gossip, which has the claims of the previous announcer.
+  // After a restart of the announcer, wait for gossip to report this node's earlier claims, so that they are not overwritten.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,

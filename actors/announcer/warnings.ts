@@ -7,14 +7,14 @@ import {
   type IneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
-/** A log entry for a verdict that needs an operator's attention. The messages are MetalLB's where it has one. */
+/** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
 export interface VerdictWarning {
   readonly level: "warn" | "error"
   readonly message: string
   readonly fields: Readonly<Record<string, string>>
 }
 
-/** Returns the warnings and errors to log for a verdict. */
+/** Returns the warnings and errors to log for a Service's announcement decision. */
 export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): readonly VerdictWarning[] {
   const warnings: VerdictWarning[] = []
   const addWarning = (level: VerdictWarning["level"], message: string, fields: VerdictWarning["fields"]) =>
@@ -31,8 +31,8 @@ export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): read
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isReasonIgnoredByMetallb(reason.reason)) {
-      // Only reasons that MetalLB knows cause a warning. A drain is intended, and its withdrawal is logged anyway.
-      const message = `speaker's node may not announce: ${describeIneligibleReason(reason.reason)}`
+      // Warn only where MetalLB does. A drain is intentional, and the withdrawal of the routes is logged elsewhere.
+      const message = `this node is not eligible to announce Services: ${describeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",
         reason: metallbReasons[reason.reason] ?? "",

@@ -39,10 +39,10 @@ export interface AnnouncerConfig {
 export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
-  /** The delay of a Service's new endpoints is over. */
+  /** A Service's new endpoints are now old enough to be used in elections. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** The wait for a complete member list is over. */
   | { readonly kind: "settle" }
-  /** Logs why this node has not joined gossip, unless the reason equals `lastLogged`. */
+  /** A timer that logs why this node has not joined gossip yet, unless the reason equals `lastLogged`. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }

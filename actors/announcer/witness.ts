@@ -11,9 +11,12 @@ import type { Layer2TableState } from "./layer2-table.ts"
 export interface WitnessSyncState {
   readonly report: WitnessReport | undefined
   readonly lastSent: WitnessCommand | undefined
-  /** Addresses that this node leads but yields to a node with a newer claim. */
+  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yielded: ReadonlySet<string>
-  /** The time since which each conflicting node has been alive in gossip, by address and node. */
+  /**
+   * The time since which each node that also claims one of this node's addresses has been alive in gossip, keyed by address and
+   * node.
+   */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
@@ -25,8 +28,8 @@ export const initialWitnessSyncState: WitnessSyncState = {
 }
 
 /**
- * Recomputes the yielded addresses. An unchanged set keeps its identity. `dueMs` is the time of the next check, or
- * infinity.
+ * Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim. An unchanged set
+ * remains the same object. `dueMs` is the time of the next check, or infinity if none is needed.
  */
 export function withWitnessYields(
   witness: WitnessSyncState,
@@ -36,7 +39,7 @@ export function withWitnessYields(
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
-    // A suspect member may already be partitioned from this node.
+    // Skip suspect members too, because a network partition may already separate them from this node.
     if (by.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
@@ -56,18 +59,29 @@ export function withWitnessYields(
   }
 }
 
-/** Logs the addresses that this node starts or stops yielding. */
+/** Logs the addresses that this node stops or resumes announcing because of a claim at the split-brain witness. */
 export function logWitnessYields(before: WitnessSyncState, { yielded, report }: WitnessSyncState, log: Log): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
-    log.warn("yielding the address to a node with a newer claim", { event: "witnessYield", ip, node, epoch })
+    log.warn("no longer announcing the address, because the split-brain witness shows a newer claim by another node", {
+      event: "witnessYield",
+      ip,
+      node,
+      epoch,
+    })
   }
   for (const ip of before.yielded.difference(yielded)) {
-    log.info("no longer yielding the address", { event: "witnessResume", ip })
+    log.info("the split-brain witness no longer prevents this node from announcing the address", {
+      event: "witnessResume",
+      ip,
+    })
   }
 }
 
-/** Builds the command that lists this node's addresses for the witness. Returns undefined before the first table. */
+/**
+ * Builds the message that tells the split-brain witness which addresses this node announces. Returns undefined until the layer
+ * 2 address table is published.
+ */
 export function buildWitnessCommand(
   witness: WitnessSyncState,
   { table, report }: Layer2TableState,

@@ -3,16 +3,16 @@ import type { WitnessCommand, WitnessConflict } from "../../cluster/witness/mess
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * The reaction when the witness shows that two nodes announce one address.
- * - `report`: only report it.
- * - `settle`: the older claim yields if the nodes reach each other by gossip. In a partition, both keep announcing.
- * - `fence`: the older claim always yields.
+ * What a speaker does when the witness (an external store) shows that two nodes announce the same address.
+ * - `report`: both nodes keep announcing, and the conflict is reported.
+ * - `settle`: the node with the older claim stops announcing, but only if the nodes reach each other by gossip.
+ * - `fence`: the node with the older claim always stops announcing.
  */
 export type SplitBrainAction = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
-/** The witness actor, and the reaction to a split brain that it reports. */
+/** The actor that talks to the split-brain witness (an external store), and what to do when it reports a split brain. */
 export interface WitnessConnection {
   readonly ref: ActorRef<WitnessCommand>
   readonly onSplit: SplitBrainAction
@@ -26,12 +26,15 @@ interface YieldContext {
 }
 
 /**
- * The time for which a conflicting node must stay alive in gossip before the action `settle` yields an address to it.
- * It is longer than gossip needs to detect a partition.
+ * With the split-brain action `settle`, how long the other node must stay alive in gossip before this node gives up the
+ * address. The delay is longer than gossip needs to detect a partition.
  */
 export const splitBrainYieldDelayMs = 20_000
 
-/** Returns the addresses that this node leads but yields to a newer claim at the witness. */
+/**
+ * Returns the addresses that this node must stop announcing, because the witness (the external store that detects split brains)
+ * has a newer claim from another node.
+ */
 export function selectAddressesToYield(
   before: ReadonlySet<string>,
   conflicts: readonly WitnessConflict[],

@@ -1,6 +1,9 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
-/** A poll by `troupe capture`. The first poll with an `id` starts a capture, which ends ten seconds after the last poll. */
+/**
+ * A request from `troupe capture` for newly captured frames. The first request with a given `id` starts a capture. The capture
+ * ends ten seconds after the last request.
+ */
 export interface CaptureCommand {
   readonly kind: "capture"
   readonly id: string
@@ -17,7 +20,7 @@ export interface CapturedFrames {
   readonly dropped: number
   /** The number of interfaces being captured. */
   readonly interfaces: number
-  /** The error, if capturing failed on any interface. */
+  /** The error message, if capturing failed on any interface. */
   readonly problem?: string
 }
 

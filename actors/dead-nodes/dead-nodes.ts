@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The nodes whose silence this speaker reported late and has not confirmed yet, with the arrival time of the first
-   * such report.
+   * The nodes that this speaker reported as unresponsive with a delay, each with the time at which that report arrived. A node
+   * is removed when a later report confirms it.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -46,28 +46,34 @@ interface StoredReport {
 interface DeadNodesState {
   readonly config: DeadNodesConfig
   readonly nodes: Map<string, NodeFacts>
-  /** The latest report of each speaker, by its node. A report from the initial list counts only after it is renewed. */
+  /**
+   * The latest report of unresponsive nodes from each speaker, by the speaker's node. A report that existed before this actor
+   * started is ignored until the speaker renews it.
+   */
   readonly reports: Map<string, StoredReport>
-  /** True once the initial list of the speakers' reports has arrived. */
+  /** True once the initial list of the speakers' reports of unresponsive nodes has arrived. */
   hasListedReports: boolean
-  /** Verdicts of the nodes that count as dead. */
+  /** The verdicts on the nodes that are declared dead. */
   readonly dead: Map<string, DeadNodeVerdict>
-  /** Verdicts of silent nodes that do not count as dead. */
+  /** The verdicts on nodes that are reported as unresponsive but are not declared dead. */
   suspected: ReadonlyMap<string, DeadNodeVerdict>
-  /** The last logged rule that keeps each suspected node from counting as dead. */
+  /** For each unresponsive node, the last logged reason why it is not declared dead. */
   readonly loggedRules: Map<string, string>
   /** Dead nodes whose NodeDead Event was recorded. */
   readonly nodesWithEvent: Set<string>
   /** Nodes whose Pods this controller has marked not ready. */
   readonly fenced: Set<string>
   /**
-   * The state of each suspected node's kubelet Lease: when it was last read, the first renewTime seen, and whether that
-   * has changed.
+   * The kubelet Lease of each unresponsive node: when it was last read, the first `renewTime` seen, and whether it was renewed
+   * since.
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
-  /** When a speaker last reported a recovery. A partition may have healed then, so older probe results are discarded. */
+  /**
+   * The last time that a speaker stopped reporting a node as unresponsive. A network partition may have ended then, so older
+   * probe results are ignored.
+   */
   lastRecoveryMs: number
-  /** The time and result of this controller's last probe of each suspected node. */
+  /** The time and result of this controller's last TCP probe of each unresponsive node. */
   readonly probes: Map<string, { readonly atMs: number; readonly answers: DeadNodeEvidence["answersController"] }>
   connectedSinceMs: number | undefined
   deaths: number
@@ -75,13 +81,19 @@ interface DeadNodesState {
 }
 
 /**
- * The longest silence that a speaker's first report about a node may state. With a longer one, the report is late and
- * needs a confirmation.
+ * If a speaker's first report says that a node has been unresponsive for longer than this, the report counts as late. A second
+ * report must then confirm it.
  */
 const maxPromptSilenceMs = 1_000
-/** The minimum time between a late report and the report that confirms it. It is longer than a round of probes. */
+/**
+ * The minimum time between a delayed report of an unresponsive node and the report that confirms it. The speaker probes the
+ * node again within this time.
+ */
 const confirmAfterMs = 400
-/** The time after which a speaker's report expires. Speakers repeat theirs about every second, or more often. */
+/**
+ * The time after which a speaker's report of unresponsive nodes expires. Speakers renew their reports about every second or
+ * faster.
+ */
 const reportTtlMs = 3_000
 const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
@@ -95,8 +107,8 @@ const probePorts = [10_250, 17_472]
 const component = "metallb-controller"
 
 /**
- * Decides from the speakers' reports which nodes are dead, and fences them. It also runs in standby controllers,
- * because the leader may be on the dead node. All controllers write the same values.
+ * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready. It also runs in
+ * standby controllers, because the leader may be on the dead node. All controllers write the same values.
  */
 export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
@@ -170,7 +182,7 @@ function onNodeChanged(state: DeadNodesState, name: string, node: NodeFacts | un
   const isBack = before !== undefined && isNotReady(before) && node !== undefined && !isNotReady(node)
   if (!isBack) return
   if (fenced.delete(name)) config.api.setDesiredPodReadiness(name, "restored")
-  // Earlier reports of this node are obsolete.
+  // Remove the node from the stored reports of unresponsive nodes, because they predate its recovery.
   for (const [speaker, { report, ...stored }] of reports) {
     const silentForMs = new Map([...report.silentForMs].filter(([silent]) => silent !== name))
     reports.set(speaker, { ...stored, report: { ...report, silentForMs } })
@@ -185,7 +197,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // After a gap, this report may have been delayed as well.
+      // If the speaker's previous report has expired, this one may be delayed too, so the wait for a confirmation starts again.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -229,7 +241,7 @@ function evaluate(state: DeadNodesState, nowMs: number, context: Context<Message
   if (suspects.size > 0) context.timers.set("evaluate", evaluateEveryMs, { kind: "evaluate" })
 }
 
-/** Logs why a silent node does not count as dead, each time the deciding rule changes. */
+/** Logs why an unresponsive node is not declared dead. The same reason is logged only once in a row. */
 function logSuspicion(
   { loggedRules }: DeadNodesState,
   node: string,
@@ -246,7 +258,7 @@ function logSuspicion(
   })
 }
 
-/** Returns the result of this controller's probe, or undefined if there is no recent one. */
+/** Returns whether a node answered this controller's TCP probe, or undefined if it was not probed recently. */
 function getRecentProbeResult({ probes, lastRecoveryMs }: DeadNodesState, node: string, nowMs: number) {
   const known = probes.get(node)
   return known && known.atMs >= Math.max(lastRecoveryMs, nowMs - probeEveryMs) ? known.answers : undefined
@@ -268,7 +280,7 @@ function probeNode({ nodes }: DeadNodesState, node: string, context: Context<Mes
       )
 }
 
-/** Records a probe result. One reply on any port counts, even after the timeout. */
+/** Records whether a node answered a TCP probe. A reply on any port marks the node as responsive, even after the timeout. */
 function storeProbeResult({ probes }: DeadNodesState, node: string, answers: "yes" | "no"): void {
   const known = probes.get(node)
   if (known !== undefined && known.answers !== "yes") probes.set(node, { ...known, answers })
@@ -298,7 +310,10 @@ const toCandidate = (node: NodeFacts): DeadNodeCandidate => ({
   isCordoned: isCordoned(node),
 })
 
-/** Reads the kubelet's Lease. It is renewed only every ten seconds, so it can prove life but not death. */
+/**
+ * Reads a node's kubelet Lease. A renewal proves that the node is alive. A missing renewal proves nothing, because the kubelet
+ * renews only every ten seconds.
+ */
 function readLease({ leases, config }: DeadNodesState, node: string, nowMs: number, context: Context<Message>): void {
   const known = leases.get(node)
   if (known !== undefined && nowMs - known.readMs < readLeaseEveryMs) return
@@ -321,7 +336,10 @@ function markDead(state: DeadNodesState, node: string, verdict: DeadNodeVerdict,
 
 const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(describeDeadNodeReason).join("; ")
 
-/** Records one Event for each dead node. A new leader does so too, because its predecessor may have died first. */
+/**
+ * Records one NodeDead Event for each dead node. A newly elected controller records it again, because the previous leader may
+ * have failed before it could.
+ */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const consequence = config.shouldFence
     ? "its Pods no longer receive requests"
@@ -339,7 +357,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   dead.delete(node)
   const hasEvent = nodesWithEvent.delete(node)
   const reason = describeVerdict(verdict)
-  // The Pods stay not ready until the node recovers.
+  // Kubernetes now treats the node as NotReady. Leave its Pods marked not ready until the node recovers.
   if (verdict.reasons.some(({ rule }) => rule === "node-not-ready")) {
     context.log.info("Kubernetes has marked the dead node as not ready", { event: "nodeDead", node })
     return

@@ -3,12 +3,12 @@ import type { ActorRef } from "../../supervision/reference.ts"
 /** Requests a `DeadNodesStatus`. */
 export interface DeadNodesCommand {
   readonly kind: "status"
-  /** A node to include in the reply even if it is not suspected. */
+  /** A node to include in the reply even if no speaker reports it as unresponsive. */
   readonly node?: string
   readonly replyTo: ActorRef<DeadNodesStatus>
 }
 
-/** A controller's verdicts on suspected and dead nodes. */
+/** A controller's verdicts on the nodes that speakers report as unresponsive. */
 export interface DeadNodesStatus {
   readonly kind: "dead-nodes"
   readonly fences: boolean

@@ -31,9 +31,11 @@ export interface NodeWatchConfig {
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface NodeProbePorts {
-  /** The port of routine probes. It should be closed to other nodes, so that the probes reach no program. */
+  /**
+   * The TCP port for periodic probes of healthy nodes. Nothing should listen on it, so that the kernel refuses the connection.
+   */
   readonly routine: number
-  /** Additional ports for a suspected node: gossip and kubelet. */
+  /** The additional ports that are probed when a node seems unresponsive: those of gossip and the kubelet. */
   readonly others: readonly number[]
 }
 
@@ -63,7 +65,7 @@ interface NodeWatchState {
   round: number
   requestedAtMs: number
   answered: Set<string>
-  /** The port on which each node last replied. A firewall may drop probes to the routine port. */
+  /** The TCP port on which each node last replied. It is probed first, because a firewall may block the default port. */
   readonly portOf: Map<string, number>
 }
 
@@ -71,8 +73,8 @@ interface NodeWatchState {
 const probeRetryMs = 110
 
 /**
- * Probes other nodes and reports the silent ones. Probes go to the kernel, so a crashed speaker does not look like a
- * dead node. The controller decides on fencing (`actors/dead-nodes/`).
+ * Probes other nodes by TCP and reports those that do not respond. The kernel answers the probes, so a crashed speaker does not
+ * look like a dead node. The controller decides whether a reported node is dead (`actors/dead-nodes/`).
  */
 export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   kind: "node-watch",
@@ -156,7 +158,10 @@ function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Contex
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
 
-/** Starts the next round of probes earlier than planned. A running round is cancelled only for a thorough one. */
+/**
+ * Schedules `next` if it would start before the planned round of probes. A running round is cancelled only if `next` probes all
+ * ports (`isThorough`) and the running one does not.
+ */
 function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state
   const isEarlier =
@@ -169,7 +174,7 @@ function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Conte
 }
 
 function startRound(state: NodeWatchState, context: Context<Message>): void {
-  // The timer may have fired just before it was reset.
+  // Ignore a stale timer message, which can arrive if the timer fired just before the round was rescheduled.
   if (state.planned === undefined) return
   state.probeRound = state.planned.probeRound
   state.planned = undefined
@@ -199,7 +204,7 @@ function sendProbes({ config, nodes, probeRound, answered, portOf, round }: Node
           context.send(context.self, { kind: "reply", round, node: name, port }),
         )
     if (!probeRound.isThorough) continue
-    // Gossip pings the speaker, directly and through other members.
+    // Also ask gossip to ping the node's speaker, directly and through other members.
     const verify = { kind: "verify", name, timeoutMs: nodeProbeTimeoutMs - probeRetryMs } as const
     context.send(config.gossip, { ...verify, replyTo: context.self })
   }
@@ -216,7 +221,7 @@ function endRound(state: NodeWatchState, context: Context<Message>): void {
   if (probeRound === undefined) return
   context.timers.cancel("round-timeout")
   context.timers.cancel("retry-probes")
-  // Later replies are ignored.
+  // End the round, so that replies that arrive later are ignored.
   state.probeRound = undefined
   const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
   const { watch, next, silence } = applyProbeResults(state.watch, answers)

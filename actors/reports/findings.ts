@@ -6,7 +6,7 @@ import type { Log } from "../../supervision/actor.ts"
 export interface LastServiceReport {
   readonly findings: readonly ServiceFinding[]
   readonly atMs: number
-  /** The number of findings that did not fit into the ServiceReport. */
+  /** The number of Service problems that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
@@ -15,7 +15,7 @@ export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.N
 /** The interval at which a ServiceReport is renewed. The controller ignores a report that is not renewed. */
 const repeatReportMs = 15_000
 
-/** Writes the ServiceReport if the findings changed, and every 15 seconds while there are any. */
+/** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
 export function reportFindings(
   before: LastServiceReport,
   all: readonly ServiceFinding[],

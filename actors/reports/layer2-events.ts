@@ -33,13 +33,18 @@ export function toAddressEvent(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Only drains cause this Event. The new leader reports failures, and a rolling update needs no Event.
+      // Record an Event only for a drain. After a failure, the new leader records one, and a rolling update needs none.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
       const drained = `node "${node}" has handed over ${ip} on ${name} (${handOverReason})`
       if (mac !== undefined)
         return { ip, type: "Normal", reason: "handedOver", message: `${drained} to ${to ? `"${to}"` : mac}` }
-      return { ip, type: "Warning", reason: "handedOver", message: `${drained}, but no other node announced it` }
+      return {
+        ip,
+        type: "Warning",
+        reason: "handedOver",
+        message: `${drained}, but no other node announced the address in time`,
+      }
     }
     case "yielded":
     case "contested":

@@ -10,7 +10,7 @@ import {
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
-/** This node's ARP and NDP request and reply counts at the time when each Service was reported unreachable. */
+/** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
 export type RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
@@ -19,9 +19,12 @@ interface CounterSample {
   readonly replies: number
 }
 
-/** The minimum time for which the counters are observed before a cause is reported. */
+/** The minimum time for which the ARP and NDP counters of an unreachable Service are observed before a cause is reported. */
 const minObservationMs = 20_000
-/** The additional observation time per affected Service, because the monitoring node probes addresses one by one. */
+/**
+ * The extra time per unreachable Service for which the ARP and NDP counters are observed. It is needed because the monitoring
+ * node probes one address at a time.
+ */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */
@@ -30,8 +33,8 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
   service.layer2?.interfacesMissing === false
 
 /**
- * Finds the cause for Services that this node announces and that other nodes get no reply for. The counters show
- * whether requests or replies are lost.
+ * Diagnoses Services that this node announces but other nodes report as unreachable. This node's ARP and NDP counters show
+ * whether the requests or the replies are lost.
  */
 export function findLeaderProblems(
   before: RequestCounterBaselines,

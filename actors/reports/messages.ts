@@ -4,14 +4,14 @@ import type { StateUpdate } from "../../supervision/desired-state.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { PeersUpdate, SessionReport } from "../session/messages.ts"
 
-/** The messages of `/speaker/reports`. None has a reply. */
+/** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
 export type ReportsCommand =
   | ServicesUpdate
   | PeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
   | Layer2NetworkState
-  /** A take-over, yield, hand-over or conflict, forwarded from the layer 2 thread. */
+  /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
   | Layer2Event
 
 /** An update of the Services that this node may announce. */
@@ -20,11 +20,11 @@ export interface ServicesUpdate {
   readonly update: StateUpdate<ServicesUpdateHeader, ServiceKey, ReportedService>
 }
 
-/** The part of a `ServicesUpdate` that belongs to no Service. */
+/** The fields of a `ServicesUpdate` that apply to all Services. */
 export interface ServicesUpdateHeader {
   /**
-   * True once the announcer has published its layer 2 table. Until then no ServiceL2Status is changed, because the
-   * layer 2 thread may still use an older table.
+   * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
+   * because the thread may still answer for the addresses of an older table.
    */
   readonly hasLayer2Table: boolean
 }
@@ -35,7 +35,10 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {
     readonly interfaces: "all" | readonly string[]
-    /** True if none of the selected interfaces exists on this node, so that it answers no request. */
+    /**
+     * True if none of the interfaces that the L2Advertisements name exists on this node. The node then answers no ARP or NDP
+     * request.
+     */
     readonly interfacesMissing: boolean
   }
   readonly bgp?: {
@@ -45,18 +48,18 @@ export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"
   }
 }
 
-/** The state of gossip, layer 2 and the witness, from which the `reports` actor derives the problems of Services. */
+/** The state of gossip, layer 2 and the split-brain witness. The `reports` actor uses it to detect problems with Services. */
 export interface Layer2NetworkState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
-  /** The addresses that this node leads according to gossip, but leaves to another host. */
+  /** The addresses for which this node won the election, but which it does not announce because another host answers for them. */
   readonly yielded: readonly string[]
-  /** The addresses whose probes get no reply, each with its leader. */
+  /** Maps each address that does not answer ARP or NDP probes to the node that should announce it. */
   readonly silentLeaders: ReadonlyMap<string, string>
   /**
-   * The requests and replies per address since the layer 2 thread started. The announcer updates these records in
-   * place.
+   * The number of ARP and NDP requests and replies per address since the layer 2 thread started. The announcer mutates both
+   * objects.
    */
   readonly counters: {
     readonly requests: Readonly<Record<string, number>>
@@ -64,8 +67,11 @@ export interface Layer2NetworkState {
   }
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
-  /** The conflicts that the witness reports. */
+  /** The addresses that another node also claims, according to the split-brain witness. */
   readonly conflicts: readonly WitnessConflict[]
-  /** The reason why this node hands its addresses over. Absent if it does not, and during a shutdown. */
+  /**
+   * The reason why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a
+   * shutdown.
+   */
   readonly handOverReason?: string
 }

@@ -3,7 +3,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/summary-line.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
-/** Returns a finding for each Service whose announcing node does not reply to ARP or NDP probes. */
+/** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
 export const findSilentLeaders = (
   services: ReadonlyMap<ServiceKey, ReportedService>,
   { silentLeaders }: Pick<Layer2NetworkState, "silentLeaders">,

@@ -24,11 +24,11 @@ type Message = ReportsCommand | { readonly kind: "write-statuses" | "check" | "c
 interface ReportsState {
   readonly config: ReportsConfig
   readonly statuses: ServiceStatuses
-  /** The deadline for writing status objects. Undefined if nothing has changed. */
+  /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
   readonly networkState: Layer2NetworkState
   readonly sessions: SessionOutages
-  /** The Services that had no BGP session at `sessionsCheckedMs`. */
+  /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
   readonly withoutSession: readonly ServiceFinding[]
   readonly sessionsCheckedMs: number
   readonly splits: SplitBrains
@@ -37,9 +37,9 @@ interface ReportsState {
   readonly unreachable: Map<ServiceKey, ReportedService>
   readonly baselines: RequestCounterBaselines
   readonly startedMs: number
-  /** The time when findings were last computed. */
+  /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
-  /** True while a timer for the next check is set. */
+  /** True while the timer for the next check of the Services for problems is running. */
   readonly isCheckScheduled: boolean
 }
 
@@ -53,15 +53,15 @@ const initialNetworkState: Layer2NetworkState = {
   conflicts: [],
 }
 
-/** The debounce delay for status writes, because routes and Services change together. */
+/** The debounce delay for writing status objects. It combines the route update and the Service update of one change. */
 const writeWithinMs = 50
 const writeAtLatestMs = 1_000
-/** The delay before findings are computed, so that those that arise together go into one report. */
+/** The delay before the Services are checked for problems, so that problems that arise together go into one ServiceReport. */
 const checkDelayMs = 50
 const checkIntervalMs = 5_000
 /**
- * The delay of the first check after a start. By then a restarted speaker has detected again what it had reported
- * before.
+ * The delay between the start and the first check for Service problems. It gives a restarted speaker time to detect the
+ * problems that it had reported before.
  */
 const firstCheckMs = 12_000
 
@@ -117,7 +117,7 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
   },
 }
 
-/** Stores the sessions, and schedules periodic checks while one is down. */
+/** Stores the state of the BGP sessions, and schedules periodic checks while a session is down. */
 function onSessionsChanged(
   state: ReportsState,
   changes: Parameters<typeof updateSessionOutages>[1],
@@ -144,7 +144,7 @@ function checkSessions(state: ReportsState, context: Context<Message>): ReportsS
 function scheduleWrite(state: ReportsState, context: Context<Message>): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
   const writeByMs = state.writeByMs ?? nowMs + writeAtLatestMs
-  // Do not postpone the timer past the deadline.
+  // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
   if (nowMs + writeWithinMs <= writeByMs)
     context.timers.set("write-statuses", writeWithinMs, { kind: "write-statuses" })
   return { ...state, writeByMs }
@@ -193,7 +193,7 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
   }
 }
 
-/** Schedules a check while a problem exists or is still reported. A running timer is not reset. */
+/** Schedules the next check of the Services for problems, while a problem exists or is still in the ServiceReport. */
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
   const { splits, reported, networkState, withoutSession, unreachable, startedMs, checkedMs } = state
@@ -208,7 +208,9 @@ function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsS
   return { ...state, isCheckScheduled: true }
 }
 
-/** Computes the findings and reports them to the controller. */
+/**
+ * Checks the Services for split brains, lost ARP or NDP traffic and BGP outages, and writes the problems to the ServiceReport.
+ */
 function checkFindings(before: ReportsState, context: Context<Message>): ReportsState {
   const { networkState, config } = before
   const { services } = before.statuses
@@ -224,7 +226,7 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
     ...findSilentLeaders(services, networkState),
     ...own.findings,
     ...state.withoutSession,
-    // A report has a size limit. Sorting makes all speakers keep the same Services.
+    // A ServiceReport has a size limit. Sort by Service, so that all speakers report the same Services if the limit is reached.
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(

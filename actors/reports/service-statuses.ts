@@ -10,7 +10,7 @@ import type { ReportedService, ServicesUpdateHeader, ServicesUpdate } from "./me
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
-/** Replicates the Services and routes of this node, and derives ServiceL2Status and ServiceBGPStatus from them. */
+/** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class ServiceStatuses {
   readonly #services = new DesiredStateReplica<ServicesUpdateHeader, ServiceKey, ReportedService>()
   readonly #routes = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
@@ -18,8 +18,8 @@ export class ServiceStatuses {
   readonly #byPrefix = new NameIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
   /**
-   * The statuses that `takeChanges` has returned, by resource kind. A kind is absent until its first full set was
-   * returned.
+   * The status that `takeChanges` last returned for each Service, separately for layer 2 and BGP. A protocol is absent until
+   * `takeChanges` has returned its complete set once.
    */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
@@ -33,8 +33,8 @@ export class ServiceStatuses {
   }
 
   /**
-   * Applies an update and returns the keys of the changed Services. Returns undefined if the update only checks the
-   * version, or if an earlier one was missed.
+   * Applies an update to the local copy of the Services, and returns the changed keys. Returns undefined if nothing was
+   * applied, because the update is only a version check or an earlier update was missed.
    */
   applyServices({ update }: ServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -48,8 +48,8 @@ export class ServiceStatuses {
   }
 
   /**
-   * Applies an update of the routes. Returns false if the update only checks the version, or if an earlier one was
-   * missed.
+   * Applies an update to the local copy of the BGP routes. Returns false if nothing was applied, because the update is only a
+   * version check or an earlier update was missed.
    */
   applyRoutes({ update }: PeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -68,8 +68,8 @@ export class ServiceStatuses {
   }
 
   /**
-   * Returns the peers that get a prefix of the Service, whether their session is up or not. As in MetalLB, Services that share
-   * a prefix have the peers of all of them.
+   * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
+   * if several Services share a prefix, each of them lists the peers of all.
    */
   listPeers(service: ReportedService | undefined): PeerList {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
@@ -78,11 +78,14 @@ export class ServiceStatuses {
     )
   }
 
-  /** Returns the status objects to write. The first set of each kind is full, which removes objects of an earlier process. */
+  /**
+   * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first result for each protocol lists all Services,
+   * so that objects left by an earlier speaker process are deleted.
+   */
   takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // The keys stay dirty until both kinds have seen them.
+    // Keep the Services marked as changed until their layer 2 status can be computed too.
     const dirty = header.hasLayer2Table ? takeSetValues(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

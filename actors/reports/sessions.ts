@@ -17,7 +17,7 @@ export interface SessionOutages {
 
 export const noSessionOutages: SessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
 
-/** Stores peers or reports, and tracks since when each session is down. */
+/** Stores the desired BGP peers or the session states, and records when each session went down. */
 export function updateSessionOutages(
   before: SessionOutages,
   changes: Partial<Pick<SessionOutages, "peers" | "reports">>,
@@ -46,7 +46,10 @@ const minOutageMs = 60_000
 const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
-/** Returns a finding for each BGP-only Service whose sessions on this node have all been down for long enough. */
+/**
+ * Returns a problem report for each BGP-only Service whose sessions on this node have all been down longer than the reporting
+ * delay.
+ */
 export function findSessionProblems(
   services: ReadonlyMap<ServiceKey, ReportedService>,
   listPeers: (service: ReportedService) => PeerList,
@@ -59,7 +62,7 @@ export function findSessionProblems(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
-    // If the Service already has the condition, the delay has passed on another speaker, so report at once.
+    // If the Service already has the NoSession condition, a speaker has already waited out the delay, so report at once.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: PeerList[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

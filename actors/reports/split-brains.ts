@@ -43,7 +43,7 @@ function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): Split
   return splits
 }
 
-/** Renews the split brains that persist, and drops the expired ones. */
+/** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
 export function renewSplitBrains(
   before: SplitBrains,
   { conflicts, macs, yielded, liveMembers }: Layer2NetworkState,
@@ -68,7 +68,7 @@ export function renewSplitBrains(
   )
 }
 
-/** Returns a finding for each Service with an address in a split brain. */
+/** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
 export function toSplitBrainFindings(
   known: SplitBrains,
   services: ReadonlyMap<ServiceKey, ReportedService>,
@@ -84,7 +84,8 @@ export function toSplitBrainFindings(
 }
 
 /**
- * Builds a split-brain finding from the Service's condition after a restart, while this node still yields the address.
+ * Rebuilds a split-brain report from the Service's existing condition, if this node still leaves the address to another node.
+ * It keeps the condition in place after a restart of the speaker.
  */
 function buildFindingFromCondition(
   { conditions, ips }: ReportedService,

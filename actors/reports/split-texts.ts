@@ -14,16 +14,16 @@ interface ObservedClaim {
   readonly ip: string
   readonly node: string
   readonly mac: string
-  /** The interface of this node on which the other node's claim arrived. */
+  /** The local interface that received the other node's ARP or NDP announcement. */
   readonly interface: string
   readonly ownMac: string
 }
 
-/** Describes a node that is dead in gossip and still announces, for the Event and the condition. */
+/** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
 export const describeGossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: ObservedClaim): string =>
-  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, but is dead in the gossip of node "${self}" (${ownMac})`
+  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, but is considered dead by node "${self}" (${ownMac})`
 
-/** Describes a conflict that the witness found, for the Event and the condition. */
+/** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
 export const describeWitnessConflict = (
   self: string,
   ownMacs: readonly string[],

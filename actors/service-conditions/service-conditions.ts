@@ -30,22 +30,22 @@ interface ReceivedReport {
 
 interface KnownService {
   readonly uid: string
-  /** The Service's conditions of the types that this actor manages, by type. */
+  /** The Service's split-brain and reachability conditions, by condition type. */
   readonly conditions: Readonly<Record<string, ServiceCondition>>
 }
 
 interface ServiceConditionsState {
   readonly api: ClusterApi
-  /** The Services that have a condition of a type that this actor manages. */
+  /** The Services that have a split-brain or reachability condition. */
   readonly services: Map<ServiceKey, KnownService>
   /**
    * The latest report of each node. A deleted report counts until it expires, because its speaker may be restarting.
    */
   readonly received: Map<string, ReceivedReport>
-  /** True once the initial list of reports is complete. `isSynced` says the same for all resources. */
+  /** True once the initial list of ServiceReports has arrived. */
   hasListedReports: boolean
   isSynced: boolean
-  /** The desired conditions last sent to the API client, by type. */
+  /** The desired Service conditions that were last sent to the API client, by condition type. */
   readonly lastSent: Map<string, DesiredServiceConditions["services"]>
 }
 
@@ -82,7 +82,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
   },
 }
 
-/** Updates the cached Service. Returns true if the conditions must be reconciled. */
+/** Updates the cached conditions of a Service. Returns true if the desired conditions must be computed again. */
 function updateService(
   { services, received }: ServiceConditionsState,
   key: ServiceKey,
@@ -132,7 +132,7 @@ function reconcile(state: ServiceConditionsState, context: Context<Message>): vo
   if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }
 
-/** Records an Event for each Service that newly has the condition. */
+/** Records a Warning Event for each Service on which a split-brain or reachability condition newly shows a problem. */
 function recordEvents(
   { type, status, event }: ServiceConditionDefinition,
   { services, api }: ServiceConditionsState,

@@ -125,7 +125,7 @@ test("in a gossip partition on an intact segment, one node answers, and both nod
     t.is(event?.type, "Warning")
     t.regex(
       event?.message ?? "",
-      /"charlie" announces 192\.0\.2\.10.*02:.* dead in the gossip of node "bravo" \(02:[0-9a-f:]+\)/,
+      /"charlie" announces 192\.0\.2\.10.*02:.* considered dead by node "bravo" \(02:[0-9a-f:]+\)/,
     )
     t.true(it.logged("splitBrain").length > 0)
 

@@ -6,7 +6,7 @@ const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
     describeGossipSplit("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
-    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, but is dead in the gossip of node "alpha" (${macA})`,
+    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, but is considered dead by node "alpha" (${macA})`,
   )
   t.is(
     describeWitnessConflict("alpha", [macA], { ip: "192.0.2.10", node: "bravo", macs: [macB], epoch: 2, ownEpoch: 1 }),
