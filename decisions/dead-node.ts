@@ -4,9 +4,9 @@ import type { Verdict } from "./verdict.ts"
 /** The input of `decideDeadNode`. */
 export interface DeadNodeEvidence {
   readonly node: string
-  /** Current reports, by the node of the reporting speaker. */
+  /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
   readonly reports: ReadonlyMap<string, NodeSilence>
-  /** Speakers whose report of this node arrived late, and that have not confirmed it with a newer one yet. */
+  /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
   readonly nodes: ReadonlyMap<string, DeadNodeCandidate>
@@ -21,18 +21,18 @@ export interface DeadNodeEvidence {
   readonly limits: DeadNodeLimits
 }
 
-/** The state of a Node in Kubernetes. */
+/** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
 export interface DeadNodeCandidate {
   /** True if Kubernetes has marked the node as not ready or unreachable. */
   readonly isNotReady: boolean
   readonly isCordoned: boolean
 }
 
-/** The operator's limits on declaring nodes dead. */
+/** The configured limits on how soon and how many nodes the controller may declare dead. */
 export interface DeadNodeLimits {
-  /** Minimum duration of the silence, in addition to the speakers' detection time. */
+  /** How long a node must stay unresponsive, after the speakers have detected that, before it is declared dead. */
   readonly afterMs: number
-  /** Maximum number of dead nodes at a time. A third of all nodes is never exceeded. */
+  /** The maximum number of nodes that may count as dead at once. The effective limit is at most a third of all nodes. */
   readonly atOnce: number
 }
 
@@ -60,8 +60,8 @@ export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
 const minConnectedMs = 10_000
 
 /**
- * Decides whether a node is dead. A false positive removes healthy Pods, whereas Kubernetes detects a dead node anyway
- * after about 40 s. So any contradicting evidence wins.
+ * Decides whether a node is dead. Any evidence that the node is alive wins, because a wrong verdict removes healthy Pods, whereas
+ * Kubernetes detects a dead node by itself after about 40 s.
  */
 export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
@@ -73,7 +73,7 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const reports = [...evidence.reports].filter(([speaker]) => speaker !== node)
   for (const [speaker, { answered }] of reports)
     if (answered.includes(node)) return decideNotDead({ rule: "answers", to: speaker })
-  // A speaker that gets no reply from any node has lost its own link.
+  // Ignore the reports of a speaker that gets no reply from any node, because its own link is probably down.
   const connected = reports.filter(([, { answered }]) => answered.length > 0)
   const silences = connected.flatMap(([to, { silentForMs }]) => {
     const forMs = silentForMs.get(node)
@@ -81,7 +81,7 @@ export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
-  // A node stays dead until there is a sign of life, even while the reporting speakers restart.
+  // A node that was declared dead stays dead until it responds again, even if the speakers' reports lapse during a restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
@@ -114,13 +114,13 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "answers-controller":
       return "the node answers the controller's probe"
     case "probe-pending":
-      return "the controller is still probing the node"
+      return "the controller is still checking whether the node responds"
     case "no-reports":
       return "no speaker reports the node as unresponsive"
     case "single-report":
       return "only one speaker reports the node as unresponsive, and two are required"
     case "reported-late":
-      return `the reports from ${reason.by.join(", ")} arrived late and are not confirmed yet`
+      return `the speakers on ${reason.by.join(", ")} reported the node as unresponsive, but their reports arrived late and may be outdated`
     case "too-short":
       return `a node counts as dead only after it has been unresponsive for ${reason.afterMs / 1000} s (--dead-node-after)`
     case "others-silent":

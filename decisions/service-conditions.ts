@@ -2,16 +2,17 @@ import { apiGroup } from "../common/api-group.ts"
 import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
-/** A Service condition that is derived from the speakers' findings. */
+/** Defines a Service condition that the controller sets when speakers report certain problems. */
 export interface ServiceConditionDefinition {
   /** The `type` of the entry in `status.conditions`. */
   readonly type: string
   readonly reasons: readonly FindingReason[]
   /**
-   * Reasons of findings that are more specific than `reasons`. They do not raise the condition, but explain it better.
+   * Reasons that describe the problem more precisely than `reasons`. They cannot set the condition by themselves, but replace its
+   * reason and message once it is set.
    */
   readonly detailedReasons?: readonly FindingReason[]
-  /** The condition's status while a speaker reports one of `reasons`. */
+  /** The status that the condition gets while a speaker reports a finding with one of `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition
@@ -48,13 +49,13 @@ export const reachableCondition: ServiceConditionDefinition = {
 /** One speaker's finding about a Service. */
 export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
   /**
-   * True if the finding was reported after this controller started. An older finding may come from a node that is gone,
-   * so it can keep a condition but not raise one.
+   * True if the finding was reported after this controller started. An older finding may come from a node that no longer exists,
+   * so it can keep an existing condition set, but cannot set a new one.
    */
   readonly isFresh: boolean
 }
 
-/** Returns the condition to write, given the `present` one and `all` findings. Returns undefined if nothing changes. */
+/** Computes a Service condition from the speakers' findings. Returns undefined if the `present` condition needs no update. */
 export function decideCondition(
   { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   present: ServiceCondition | undefined,
@@ -68,7 +69,7 @@ export function decideCondition(
   const explaining = all.filter(({ reason }) => detailedReasons.includes(reason))
   const claims = confirmed.length > 0 && explaining.length > 0 ? explaining : confirmed
   if (claims.length === 0) return isCurrent ? resolved : undefined
-  // Speakers word the same finding differently. Keep the current message while one of them still reports it.
+  // Speakers may describe the same problem differently. To avoid needless updates, keep the message while any speaker reports it.
   if (isCurrent && claims.some(({ message }) => message === present.message)) return undefined
   const claim = claims.find(({ isFresh }) => isFresh)
   return claim && { status, reason: claim.reason, message: claim.message }

@@ -1,7 +1,4 @@
-/**
- * A decision with its reasons. `Reason` has one case for each rule. Status, Events and `explain` print the same
- * reasons.
- */
+/** A decision together with the reasons for it. Status fields, Events and `troupe explain` all display these reasons. */
 export interface Verdict<Decision, Reason> {
   readonly decision: Decision
   readonly reasons: readonly Reason[]

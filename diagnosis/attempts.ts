@@ -12,8 +12,9 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
 }
 
 /**
- * Combines two diagnoses of one Service. The later one wins, unless it could not repeat a check that failed: hosts limit the
- * rate of ICMP errors, so silence does not clear one. A failure that is over becomes a warning.
+ * Combines two successive diagnoses of one Service. The later one is used, unless the check that failed earlier now has an
+ * unknown result: hosts rate-limit ICMP errors, so a missing error does not prove recovery. An earlier failure that has ended
+ * becomes a warning.
  */
 export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")

@@ -60,7 +60,7 @@ export const buildUntestableCheck = (subject: CheckSubject, description: string,
   untestable: description,
 })
 
-/** Builds the check for a probe of `node` that has no result for the subject. */
+/** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
 export function buildUnprobedCheck(
   input: DiagnosisInput,
   node: string,

@@ -6,7 +6,7 @@ import { getObservation } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface DiagnosedClient {
   readonly address: string
-  /** A note in parentheses on how the client was found. It is empty if the user named the client. */
+  /** A suffix for messages, such as " (it sent an ARP request 5s ago)". Empty if the user named the client with `--from`. */
   readonly origin: string
 }
 

@@ -112,8 +112,8 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
   )
 
 /**
- * Converts a finding to the cause fields of a diagnosis. The cause is certain only if all checks were completed,
- * because a missing result may hide the real one.
+ * Fills in the cause of a diagnosis from the explanation of its first failed check. The cause counts as certain only if all
+ * checks were completed, because an incomplete check may hide the real cause.
  */
 function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding

@@ -18,7 +18,7 @@ export interface Diagnosis {
   readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: StepName })[]
   /** Further evidence, as sentences. */
   readonly evidence: readonly string[]
-  /** Explanations that the probes cannot tell apart, with the commands that can. */
+  /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
   readonly candidates: readonly Advice[]
   readonly fix: readonly Advice[]
   /** Commands that show the problem. */
@@ -42,12 +42,15 @@ export interface DiagnosisStep {
   readonly text: string
 }
 
-/** The steps along the path of a client's packet. `found` covers ARP, NDP and the routers' routes. */
+/**
+ * The steps of a diagnosis, in the order in which a client's packet depends on them. The step `found` checks that the announcing
+ * node can be found by ARP, NDP or a router's route.
+ */
 export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
 /** One of `stepNames`. */
 export type StepName = (typeof stepNames)[number]
 
-/** The part of a Service that a check covers. An absent field means all of them. */
+/** The address, port and node that a check applies to. If a field is absent, the check applies to all of its values. */
 export interface CheckSubject {
   readonly address?: string
   readonly protocol?: string
@@ -56,7 +59,7 @@ export interface CheckSubject {
   readonly node?: string
 }
 
-/** A check of one part of a Service. */
+/** The result of one diagnostic check, with the address, port and node that it applies to. */
 export interface ServiceCheck extends CheckOutcome, CheckSubject {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
@@ -83,7 +86,7 @@ export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
 /** All cause identifiers, grouped by step. */
 export const diagnosisCauses = [
-  // Causes of the step `address`.
+  // Causes of a missing or unusable address (diagnosis step `address`).
   "no-pools",
   "pools-invalid",
   "pool-full",
@@ -103,7 +106,7 @@ export const diagnosisCauses = [
   "no-cluster-ip",
   "controller-does-not-run",
   "controller-does-not-write",
-  // Causes of the step `announced`.
+  // Causes of a missing or unstable announcement (diagnosis step `announced`).
   "no-speaker",
   "configuration-not-in-force",
   "no-endpoint-ready",
@@ -136,7 +139,7 @@ export const diagnosisCauses = [
   "bgp-not-agreed",
   "bgp-hold-timer",
   "bgp-session-down",
-  // Causes of the step `found`.
+  // Causes that keep clients from finding the announcing node by ARP, NDP or routing (diagnosis step `found`).
   "interface-down",
   "interface-is-port",
   "interface-unusable",
@@ -155,7 +158,7 @@ export const diagnosisCauses = [
   "node-proxies-arp",
   "router-has-no-route",
   "router-does-not-forward",
-  // Causes of the remaining steps: ingress, endpoints and return path.
+  // Causes of lost or rejected traffic (diagnosis steps `ingress`, `endpoints` and `return-path`).
   "reverse-path-filter",
   "no-return-route",
   "node-drops-traffic",

@@ -5,17 +5,20 @@ import type { Disruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
-/** How far back disruptions count. */
+/** The period in which a Service's past disruptions are counted to detect flapping. */
 export const flappingWindowMs = 5 * 60_000
 /** Number of disruptions that count as flapping. A normal fail-over or rollout causes one or two. */
 const minRepeats = 3
-/** Extra time to wait for the next disruption before a series counts as ended. Competing controllers write irregularly. */
+/**
+ * Extra time to wait for another disruption before flapping counts as over. It is longer for an overwritten Service status,
+ * because competing controllers write at irregular intervals.
+ */
 const getGraceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
-/** Disruptions of one kind, source and reason. */
+/** A group of repeated disruptions of a Service that have the same `kind`, `by` and `reason`. */
 interface Series extends Disruption {
   readonly count: number
-  /** True if the disruption has recurred, and the last one is recent enough to expect another. */
+  /** True if the disruption has happened at least `minRepeats` times, and so recently that it is likely to happen again. */
   readonly isOngoing: boolean
 }
 
@@ -68,7 +71,7 @@ export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | un
   }
 }
 
-/** Fails while the announcement keeps being withdrawn or moved, even if it is in place at this moment. */
+/** Fails if the Service's announcement is repeatedly withdrawn or moved, even if a node announces it at the moment. */
 export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
@@ -83,11 +86,11 @@ export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
           measured: describe(series),
           candidates: [
             {
-              text: "Pods restart or fail their readiness probe",
+              text: "The Service's Pods keep restarting or failing their readiness probe",
               run: `kubectl -n ${input.service.namespace} get pods -o wide`,
             },
             {
-              text: "A speaker restarts, or its node loses the network",
+              text: "A speaker keeps restarting, or its node keeps losing its network connection",
               run: `kubectl -n ${input.installNamespace} get pods -o wide`,
             },
           ],

@@ -78,7 +78,10 @@ export type NodeSession = { readonly node: string; readonly families?: readonly 
 /** A recent event from the daemons' history that affected clients of the Service. */
 export interface Disruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
-  /** The affected node. For the kind `overwritten`, the field manager that wrote the status, or empty if it is unknown. */
+  /**
+   * The name of the affected node. If `kind` is `overwritten`, it is instead the field manager that overwrote the Service's
+   * status, or empty if that is unknown.
+   */
   readonly by: string
   readonly reason: string
   readonly agoMs: number

@@ -16,13 +16,13 @@ export interface Observations {
   readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ObservationByProbe[Name]> }
 }
 
-/** The nodes that a request is about. The speaker resolves these names itself. */
+/** Optional parameters of a probe request. They name nodes, whose addresses the speaker looks up itself. */
 export interface ProbeTargets {
   /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
   readonly leader?: string
   /** The interfaces on which that node announces. The default is all. */
   readonly interfaces?: readonly string[]
-  /** The node for the `nextHop` probe. */
+  /** The name of the BGP-announcing node whose Service ports the `nextHop` probe tests directly, bypassing the router. */
   readonly nextHop?: string
 }
 
@@ -63,11 +63,11 @@ export interface ObservationByProbe {
   readonly receivedRequests: readonly RequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly ObservedClient[]
-  /** Port probes through each MAC that answers ARP or NDP. */
+  /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
   readonly ingress: readonly PortObservation[]
-  /** Whether one node that announces by BGP accepts connections to the Service. */
+  /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
   readonly nextHop: readonly PortObservation[]
-  /** Port probes through each BGP peer. */
+  /** The results of probing the Service's ports through each BGP peer. */
   readonly routers: readonly RouterObservation[]
   /** The return route and the reverse path filter's result, by source prefix. */
   readonly returnPath: ReturnPathObservation
@@ -77,7 +77,7 @@ export interface ObservationByProbe {
   readonly sessions: SessionsObservation
 }
 
-/** The result of the probe `interfaces`. */
+/** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
 export interface InterfacesObservation {
   /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
@@ -94,7 +94,7 @@ export interface ObservedInterface {
   readonly up: boolean
   /** True if the speaker can answer ARP or NDP on the interface. */
   readonly canAnnounce: boolean
-  /** The first rule that keeps the speaker from answering ARP or NDP on the interface. */
+  /** The first reason why the speaker cannot answer ARP or NDP on the interface, if any. */
   readonly restriction?: "excluded" | "down" | "has-master" | "no-arp" | "no-broadcast" | "no-link-local"
   /** The bridge, bond or VRF that the interface is a port of. */
   readonly master?: string
@@ -134,8 +134,8 @@ export interface ResolutionObservation {
   /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
   readonly byUnicast?: NeighborExchange
   /**
-   * A broadcast request for the announcing node's own address. Sent only if there was no reply and that address is on
-   * this link.
+   * The result of a broadcast request for the announcing node's own IP address. The request is sent only if the Service address
+   * got no reply, and the node's address is in a subnet of this interface.
    */
   readonly forNodeAddress?: NeighborExchange & { readonly address: string }
 }
@@ -161,7 +161,7 @@ export interface RequestCounters {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
-  /** The counters of other speakers' probes. Read them before and after a test. */
+  /** The counts of the probe requests that other speakers sent, by sender and interface. They are cumulative. */
   readonly probes: readonly ProbeCounters[]
 }
 
@@ -220,13 +220,13 @@ export interface RouterObservation extends PortObservation {
   readonly router: string
 }
 
-/** The result of the probe `returnPath`. */
+/** A node's routes back to clients and its `rp_filter` drops, as reported by the `returnPath` probe. */
 export interface ReturnPathObservation {
   /** One entry for each interface on which the Service's traffic can arrive. */
   readonly arriving: readonly IngressInterface[]
   /** Packets that this node dropped because of `rp_filter`, since it started (TcpExtIPReversePathFilter). */
   readonly reversePathDrops: number
-  /** The increase of that counter during the probe. */
+  /** The number of packets that `rp_filter` dropped while the probe ran. */
   readonly reversePathDropsNow: number
 }
 
@@ -251,10 +251,10 @@ export interface SourceRoute {
   readonly gateway?: string
 }
 
-/** The result of the probe `endpoints`. */
+/** The results of TCP connections from one node to a Service's endpoints, as reported by the `endpoints` probe. */
 export interface EndpointsObservation {
   readonly endpoints: readonly ObservedEndpoint[]
-  /** The number of endpoint ports beyond the probe limit. */
+  /** The number of endpoint ports that were not probed, because there are more than the limit. */
   readonly omitted: number
 }
 
@@ -268,7 +268,7 @@ export interface ObservedEndpoint extends ConnectionAttempt {
   readonly ready: boolean
 }
 
-/** The result of the probe `sessions`. */
+/** The state of a speaker's BGP sessions, as reported by the `sessions` probe. */
 export interface SessionsObservation {
   readonly sessions: readonly ObservedSession[]
 }
@@ -295,9 +295,12 @@ export interface ObservedSession {
 
 /** Half-open test connections to a BGP peer, without TCP MD5 or TCP-AO. Its BGP process does not see them. */
 export interface BgpConnectionAttempts {
-  /** The attempt from the node's address to the peer's BGP port. */
+  /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: ProbeResult<ConnectionAttempt>
-  /** The attempt to the BGP port from an address that the peer does not know: a second one, or the link-local one. */
+  /**
+   * The result of connecting to the BGP port from an address that the peer has no neighbor for: a second address of this node, or
+   * its link-local address.
+   */
   readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
   /** The attempt to a closed port, which shows whether the peer is reachable at all. */
   readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>

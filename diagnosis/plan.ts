@@ -13,7 +13,7 @@ export interface ProbePlan {
   readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
   /** All nodes that receive client traffic. */
   readonly announcers: readonly string[]
-  /** The probes by the node that runs them. */
+  /** By node name, the probes that the node's speaker runs. */
   readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
 }
 

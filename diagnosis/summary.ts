@@ -3,19 +3,19 @@ import { exitCode } from "../common/exit-code.ts"
 /** The result of one check. `unknown` means that the check applies but could not be completed. */
 export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
 
-/** One thing that was checked: a port of an address on a node, a BGP session, a controller. */
+/** The result of one diagnostic check, such as that of a Service port on a node or of a BGP session. */
 export interface CheckOutcome {
   readonly result: CheckResult
   /** What was observed, or why nothing could be. One statement, without a final period. */
   readonly message: string
   /**
-   * What no probe from inside the cluster can decide, as a noun phrase such as "UDP port 53". Only an `unknown` check
-   * has it. The summary names it, and it does not prevent the state `works`.
+   * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. Such a
+   * check is mentioned in the summary, but does not prevent the overall state `works`.
    */
   readonly untestable?: string
 }
 
-/** The verdict over a set of checks. The lists have no duplicates. */
+/** The overall result of a set of diagnostic checks, with their deduplicated messages. */
 export interface CheckSummary {
   readonly state: "works" | "broken" | "unknown"
   /** The command's exit code: 0 for `works`, 2 for `broken`, and 1 for `unknown`. */

@@ -12,7 +12,10 @@ export function formatList(names: readonly string[], max = 4): string {
 export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
-/** Returns false if the Service uses two pools, and this address is advertised only with the other protocol. */
+/**
+ * Returns true if `protocol` applies to this address. The result is false only for a Service with addresses from two pools, if
+ * the pool of this address is advertised only with the other protocol.
+ */
 export function usesProtocol(
   { pool }: { readonly pool?: ServicePool },
   address: string,

@@ -42,7 +42,7 @@ export const describeGossipPartitions = (partitions: DiagnosisInput["gossipParti
 
 function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string[] {
   const down = sessions.filter(({ state }) => state !== "established")
-  // If all sessions are down, a failed check already reports it.
+  // If all BGP sessions are down, the diagnosis reports a failure, so no warning is needed.
   if (down.length === sessions.length) return []
   return [...Map.groupBy(down, ({ peer }) => peer)].map(
     ([peer, all]) =>

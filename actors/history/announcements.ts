@@ -27,7 +27,7 @@ interface Change {
   readonly after: readonly string[] | undefined
 }
 
-/** Returns the entry for a change, or undefined if the addresses are the same. */
+/** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
 export function buildAnnouncementEntry(
   { protocol, before, after }: Change,
   { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,

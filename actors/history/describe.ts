@@ -7,7 +7,7 @@ export const formatEntrySource = ({ component, by }: Pick<SourcedHistoryEntry, "
 
 /** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
 export function describeHistoryEntry(entry: HistoryEntry): string {
-  // An allocation's reason starts with the addresses, which the action already names.
+  // Remove the leading "<addresses> from " of an allocation's reason, because `describeAction` already names the addresses.
   const reason = entry.reasons?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)
   const isDetail = /^(pool |leader: |on \S+$)/.test(reason)

@@ -8,8 +8,8 @@ import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 export const historyEntryBudgetChars = 400
 
 /**
- * A bounded list of history entries and recorded facts, as JSON lines. When it is full, the oldest lines are dropped.
- * Lines that describe current state, such as an ongoing announcement, stay available as active entries.
+ * A bounded list of history entries and recorded decision inputs, as JSON lines. When it is full, the oldest lines are dropped.
+ * Lines that describe current state, such as an ongoing announcement, remain readable even then.
  */
 export class HistoryBuffer {
   readonly #maxEntries: number
@@ -17,26 +17,28 @@ export class HistoryBuffer {
   readonly #instanceId: string
   #lines: string[] = []
   #atMs: number[] = []
-  /** Number of lines dropped so far. */
+  /** The number of lines that have been dropped from the buffer because it was full. */
   #dropped = 0
   #characters = 0
-  /** The number of lines that are recorded inputs of decisions (`RecordedDecisionInput`). */
+  /** The number of buffered lines that are recorded inputs of decisions (`RecordedDecisionInput`). */
   #facts = 0
   /** Number of entries added so far. */
   #written = 0
-  /** The entry that describes the current state of each subject, such as an announcement. */
+  /** By subject, the latest entry that describes current state, such as an ongoing announcement. It outlives dropped lines. */
   readonly #active = new Map<string, { readonly line: string; readonly atMs: number; readonly position: number }>()
 
   /** Creates a buffer. `lines` come from the files of a previous process. */
   constructor(maxEntries: number, instanceId: string, lines: readonly string[] = []) {
     this.#maxEntries = maxEntries
     this.#instanceId = instanceId
-    // A new file starts with the active entries, so these appear in both files.
+    // Remove duplicate lines. After a rotation, the entries that describe current state are in both the old and the new file.
     const entries = [...new Set(lines)].flatMap((line) => parseLine(line) ?? [])
     for (const entry of entries.toSorted((a, b) => a.atMs - b.atMs)) this.add(entry)
   }
 
-  /** Adds an entry and returns its JSON line. Returns undefined if it repeats the active entry of its subject. */
+  /**
+   * Adds a history entry and returns its JSON line. Returns undefined if the entry only repeats state that is already recorded.
+   */
   add(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
@@ -66,7 +68,7 @@ export class HistoryBuffer {
   read({ subjects, facts = false, sinceMs = 0, after }: HistoryQuery): HistoryPage {
     const total = this.#dropped + this.#lines.length
     const [instanceId, position, atMs] = (after ?? "").split(".")
-    // Positions restart with the process. A cursor from before a restart is applied by its timestamp.
+    // Line positions start at 0 in each process. For a cursor from an earlier process, use its timestamp instead.
     const from = instanceId === this.#instanceId ? Number(position) : 0
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
@@ -87,7 +89,7 @@ export class HistoryBuffer {
     })
   }
 
-  /** Returns the entries that describe current state, without recorded facts, oldest first. */
+  /** Returns the JSON lines that describe current state, such as ongoing announcements, oldest first. Omits decision inputs. */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
     return lines.filter((line) => !isFactLine(line))
@@ -112,8 +114,8 @@ export class HistoryBuffer {
   }
 
   /**
-   * Drops the facts of Services with neither an address nor an announcement, because their deletion causes no entry.
-   * The next decision for such a Service records its facts again.
+   * Forgets the recorded inputs of Services that have no address and no announcement. Otherwise they would be kept forever,
+   * because deleting such a Service writes no history entry. The next decision for the Service records its inputs again.
    */
   #dropIdleServices(): void {
     const listSubjects = (service: string) => ["address", "bgp", "layer2"].map((kind) => `${kind} ${service}`)
@@ -124,7 +126,7 @@ export class HistoryBuffer {
     }
   }
 
-  /** Drops the active entries whose subject matches `pattern`. */
+  /** Stops treating entries as current state if their subject, such as `bgp default/web`, matches `pattern`. */
   #deactivate(pattern: RegExp): void {
     for (const subject of this.#active.keys()) if (pattern.test(subject)) this.#active.delete(subject)
   }
@@ -148,8 +150,8 @@ const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
   names.some((name) => line.includes(name)) && mentionsAny(JSON.parse(line) as HistoryEntry, names)
 
 /**
- * Returns the key of the state that an entry describes. A later entry with the same key replaces it. Undefined for
- * one-off events.
+ * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key
+ * supersedes the earlier one. Returns undefined for an entry that describes no lasting state.
  */
 function getSubject(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
   switch (entry.type) {
@@ -197,8 +199,8 @@ const isActive = (entry: HistoryEntry | RecordedDecisionInput): boolean =>
   entry.type === "fact" ? entry.value !== undefined : !endings.has(entry.type)
 
 /**
- * Returns true if two entries differ only in time, as when a restarted actor sends its state again. An entry for an
- * overwritten status is never a duplicate.
+ * Returns true if two history entries differ only in their timestamp, as when a restarted actor reports its state again. An entry
+ * that records another program overwriting a Service's status never counts as a duplicate.
  */
 const isDuplicate = (a: HistoryEntry | RecordedDecisionInput, b: HistoryEntry | RecordedDecisionInput): boolean =>
   !("overwrittenBy" in b) && isDeepStrictEqual({ ...a, atMs: 0 }, { ...b, atMs: 0 })

@@ -56,13 +56,13 @@ type AnnouncementEntry =
 type Layer2HistoryEntry =
   /** This node took over from the unresponsive leader `from`. */
   | { readonly type: "taken-over"; readonly ips: readonly string[]; readonly from: string }
-  /** This node yielded to the higher-ranked node `to`. */
+  /** This node stopped answering for the addresses, because the node `to` ranks higher in the election and announces them. */
   | { readonly type: "handed-back"; readonly ips: readonly string[]; readonly to: string }
   /** This node stopped answering after a change of leader. `to` is absent if no takeover was observed. */
   | { readonly type: "handed-over"; readonly ips: readonly string[]; readonly to?: string }
   /** A host that is not a speaker claims an address that this node announces. */
   | { readonly type: "conflict"; readonly ips: readonly string[]; readonly mac: string }
-  /** `node` also answers for the address, although gossip reports it dead. */
+  /** Another node, `node`, also answers ARP or NDP for the addresses, although gossip reports that node as dead. */
   | { readonly type: "split-brain"; readonly ips: readonly string[]; readonly node: string }
 
 /** A change in a speaker's BGP or BFD sessions. */
@@ -82,7 +82,7 @@ interface ConfigurationEntry {
   readonly type: "configuration-adopted" | "configuration-refused"
 }
 
-/** The required fields of each kind of entry. */
+/** The required fields of each type of history entry. */
 const fields: Readonly<Record<HistoryEntry["type"], readonly string[]>> = {
   started: ["version"],
   stopped: [],

@@ -15,16 +15,16 @@ import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * A recorded input of decisions, such as a node or a pool, for `replay.ts`. It is valid until the next fact about the
- * same subject. Facts contain only the fields that decisions read, and no secrets.
+ * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
+ * is valid until the next snapshot of the same subject. It contains only the fields that decisions read, and no secrets.
  */
 export interface RecordedDecisionInput {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The object that the fact describes: `speaker`, `node alpha`, `pool default`, `service default/web`, or
-   * `everything`. The deletion of `everything` invalidates all earlier facts. It is recorded when the history actor
-   * starts or rotates its file.
+   * The recorded object: `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. A line for `everything`
+   * without a value invalidates all inputs that were recorded before it. Such a line is written after the history actor starts or
+   * rotates its file.
    */
   readonly subject: string
   /** The recorded state of the subject. Absent if the subject was deleted. */
@@ -32,8 +32,8 @@ export interface RecordedDecisionInput {
 }
 
 /**
- * Creates a marker for the point from which facts are complete. Earlier decisions cannot be replayed, because their
- * facts were dropped.
+ * Creates the history line that marks where replay can start. Earlier decisions cannot be replayed, because some of their
+ * recorded inputs were dropped from the buffer.
  */
 export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
   atMs,
@@ -42,7 +42,9 @@ export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => 
   value: "above",
 })
 
-/** Returns true if a JSON line is a fact. A string value cannot match, because its quotes would be escaped. */
+/**
+ * Returns true if a JSON line is a `RecordedDecisionInput`. Text in a string value cannot match, because its quotes are escaped.
+ */
 export const isFactLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
@@ -56,23 +58,23 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/** The facts of a speaker that belong to no node, pool or Service. */
+/** The part of a speaker's `ClusterView` that is recorded as one history line. Nodes and pools are recorded separately. */
 export type RecordedSpeakerState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
-/** The facts about one Service that a decision reads. */
+/** The recorded inputs of the decisions about one Service, from which they can be replayed. */
 export interface RecordedServiceState {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
   readonly shared?: SharedAddress
   /**
-   * The epoch of each node's `sticky` claim to the Service's first address. `order` is that address's node order under
-   * the policy `spread`.
+   * Inputs of election policies for the Service's first address. `claims` has the epoch in which each node claimed the address
+   * (policy `sticky`). `order` lists the preferred nodes (policy `spread`).
    */
   readonly claims?: ReadonlyMap<string, number>
   readonly order?: readonly string[]
   /**
-   * The controller's requests to the pools, with responses. Absent for a speaker, and if there are more than
-   * `maxExchanges`.
+   * The controller's allocation requests to the address pools, with the responses. Absent in a speaker's history, and if the
+   * decision made more than `maxExchanges` requests.
    */
   readonly exchanges?: readonly PoolRequestRecord[]
   readonly hints?: AllocationHints
@@ -81,7 +83,10 @@ export interface RecordedServiceState {
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
 const maxExchanges = 50
 
-/** Yields the inputs of an announcement decision that differ from the view `before`. */
+/**
+ * Yields the history lines that record the inputs of an announcement decision. Cluster state that is unchanged since `before` is
+ * omitted.
+ */
 export function* recordAnnouncementFacts(
   atMs: number,
   key: ServiceKey,
@@ -109,7 +114,9 @@ export function* recordAnnouncementFacts(
   yield createFact(atMs, `service ${key}`, known)
 }
 
-/** Yields the inputs of an allocation decision. Omits pools that are unchanged since `before`. */
+/**
+ * Yields the history lines that record the inputs of an allocation decision. Pools that are unchanged since `before` are omitted.
+ */
 export function* recordAllocationFacts(
   atMs: number,
   key: ServiceKey,
@@ -123,7 +130,7 @@ export function* recordAllocationFacts(
   yield createFact(atMs, `service ${key}`, state)
 }
 
-/** Creates the fact that `subject` no longer exists. */
+/** Creates the history line that records the deletion of a decision input, such as `node alpha`. */
 export const createDeletionFact = (atMs: number, subject: string): RecordedDecisionInput => ({
   atMs,
   type: "fact",
@@ -148,13 +155,13 @@ function* recordChanges<T>(
   for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
 }
 
-/** Returns the election facts without per-address data, which is recorded with each Service. */
+/** Removes the per-address data from the inputs of the election policies. That data is recorded with each Service instead. */
 const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
   election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadAssignment }
 
 /**
- * Returns a node's facts without the labels that only selectors read. The recorded pools already list the selected
- * nodes.
+ * Removes a node's labels before it is recorded, except for `node.kubernetes.io/*`. Only node selectors read the other labels,
+ * and the recorded pools already list the nodes that they select.
  */
 const trimNode = ({ labels, ...node }: NodeFacts): NodeFacts => ({
   ...node,

@@ -43,7 +43,7 @@ export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: 
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If there is a new leader, this node keeps answering until the hand-over.
+        // If another node was elected (`to`), this node keeps answering ARP and NDP until the later `handed-over` entry.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -32,7 +32,7 @@ export interface HistoryFiles {
   /** Returns the stored lines, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
-  /** Starts a new file with these lines. Only the previous file is kept. */
+  /** Starts a new history file with these lines. The current file is kept as a backup, and any older file is discarded. */
   rotate(lines: readonly string[]): void
   /** Resolves when all earlier writes have completed. */
   flush(): Promise<void>
@@ -49,8 +49,8 @@ export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as c
 export const historyRef: ActorRef<HistoryCommand> = createActorRef("/history")
 
 /**
- * Supervises `/history/entries` and forwards messages to it. Restarts are unlimited, so a failure in the history never
- * stops the process.
+ * Supervises the child actor that stores the history, and forwards messages to it. The child is restarted without limit, so that
+ * a failure in the history never stops the process.
  */
 export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, HistoryCommand> = {
   kind: "history",
@@ -73,7 +73,7 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly SessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The last recorded cluster view. Later facts record only the differences from it, and from `pools`. */
+  /** The cluster state that was last written to the history. Only changes to it, and to `pools`, are written afterwards. */
   readonly view?: ClusterView
   readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
@@ -169,7 +169,9 @@ const truncateReason = (entry: HistoryEntry | RecordedDecisionInput): HistoryEnt
     ? entry
     : { ...entry, reasons: truncateText(entry.reasons, maxReasonLength) }
 
-/** Appends lines to the file. After a rotation the new file starts with the active entries. */
+/**
+ * Appends lines to the history file, or rotates it if it is full. A new file starts with the entries that describe current state.
+ */
 function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
@@ -179,7 +181,7 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   else files.append(written)
   const characters = countCharacters(written)
   if (!isFull) return { ...state, fileCharacters: state.fileCharacters + characters }
-  // The new file has no facts. Clearing `view` and `pools` makes the next decision record all of them again.
+  // The new file has no decision inputs yet. Clear `view` and `pools`, so that the next decision records all of its inputs.
   const { view: _, pools: __, ...others } = state
   return {
     ...others,
@@ -188,7 +190,10 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   }
 }
 
-/** Returns the rotation threshold. It leaves space for new lines even if there are many active entries. */
+/**
+ * Returns the length at which the history file is rotated. It is at least twice the length of the entries that describe current
+ * state, because each new file starts with them.
+ */
 const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * historyEntryBudgetChars, 2 * activeCharacters)
 
@@ -202,7 +207,7 @@ function read(state: EntriesState, request: ReadHistoryRequest, context: Context
   }
   const id = state.lastQueryId + 1
   context.timers.set(`waited ${id}`, request.waitMs, { kind: "wait-expired", id })
-  // Advance the cursor so that these lines are not searched again.
+  // Advance the query's cursor, so that the lines that did not match are not searched again while the query waits.
   const waiting: ReadHistoryRequest = { ...request, query: { ...request.query, after: page.next } }
   return { ...state, lastQueryId: id, waiting: new Map([...state.waiting, [id, waiting]]) }
 }

@@ -37,6 +37,6 @@ export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event):
 
 const conflictActions = {
   defended: "this node defended the address",
-  waited: "this node defended the address recently and does not repeat that yet",
-  ceased: "this node has stopped answering",
+  waited: "this node already defended the address recently, so it waits before doing so again",
+  ceased: "this node has stopped answering for the address",
 } as const

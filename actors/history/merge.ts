@@ -41,7 +41,10 @@ function estimateClockOffsetMs(
 /** Upper bound of the skew between clocks synchronized by NTP. */
 const maxSkewMs = 100
 
-/** Moves a node's claim before the hand-over to that node, if clock skew has reversed them. */
+/**
+ * Reorders history entries so that a node's takeover of an address precedes the previous node's hand-over. Clock skew between the
+ * nodes can reverse the two.
+ */
 function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {

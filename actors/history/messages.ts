@@ -15,8 +15,8 @@ import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 
 /**
- * Messages to the history actor. Senders pass raw data and do not wait. The history formats it, so a formatting bug
- * cannot affect them.
+ * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
+ * formatting bug cannot crash a sender.
  */
 export type HistoryCommand =
   | AllocationDecidedMessage
@@ -31,7 +31,7 @@ export type HistoryCommand =
   | Layer2Event
   | BgpReport
   | BfdReport
-  /** A configuration was activated or rejected. */
+  /** A new Troupe configuration was validated, and was either activated or rejected. */
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
   | ReadHistoryRequest
@@ -60,7 +60,7 @@ export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
-  /** The requests to the pools with their responses, in order. */
+  /** The allocation requests that the decision sent to the address pools, with the responses, in order. */
   readonly exchanges: readonly PoolRequestRecord[]
 }
 
@@ -90,7 +90,7 @@ export interface ReadHistoryRequest {
   readonly replyTo: ActorRef<HistoryPage>
 }
 
-/** The filter and position of a history query. */
+/** Selects which history entries to read, and from where to continue. */
 export interface HistoryQuery {
   /** The addresses, Services, nodes or peers of which an entry must mention one. Empty selects all entries. */
   readonly subjects: readonly string[]

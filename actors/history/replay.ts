@@ -36,21 +36,21 @@ export interface ReplayResult {
 }
 
 /**
- * A recorded decision whose replay gave a different result. `now` is a pool request if this version makes one that has
- * no recorded response.
+ * A recorded decision whose replay gave a different result. `was` is the recorded result, and `now` is the new one. If the replay
+ * made a pool request that has no recorded response, `now` is that request.
  */
 export interface ReplayDifference {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** The replay result for a decision in which this version would make no change. */
+/** The result of replaying a decision if this version of Troupe would not change the address or the announcement. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reasons?: string
 }
 
-/** The entries that can be replayed. */
+/** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
 type Decision = Extract<HistoryEntry, { readonly type: `address-${string}` | `announcement-${string}` }>
 
 const isDecision = (entry: HistoryEntry | RecordedDecisionInput): entry is Decision =>
@@ -112,7 +112,7 @@ function replayAllocation(
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
-  // The Service was deleted, so there is no decision to repeat.
+  // The entry records that the Service was deleted. That involves no allocation decision, so count the entry as matching.
   if (inputs === "gone") return entry
   const { service, hints = {}, exchanges } = inputs
   if (exchanges === undefined) return undefined
@@ -125,7 +125,10 @@ function replayAllocation(
   )
 }
 
-/** Runs a decision with the recorded pool responses. Returns the first request that was not recorded, if any. */
+/**
+ * Runs an allocation decision, and answers its pool requests with the recorded responses. Returns the decision, or the first
+ * request that differs from the recording.
+ */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileAllocation>,
   exchanges: readonly PoolRequestRecord[],
@@ -138,7 +141,7 @@ function runWithRecordedResponses(
   return step.value
 }
 
-/** The recorded facts up to the current position of the replay. */
+/** Holds the recorded decision inputs (nodes, pools and Services) as they were at the current point of a replay. */
 class FactStore {
   readonly #facts = new Map<string, unknown>()
   #isComplete = false
@@ -154,10 +157,10 @@ class FactStore {
     if (!subject.startsWith("service ")) this.#view = undefined
   }
 
-  /** Returns the recorded facts of a Service, `gone` if it was deleted, or undefined if they are missing. */
+  /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
   getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
-    // A deletion depends on no other fact, and can be the first line of a history.
+    // A deleted Service can be replayed without other inputs, so report it even if the recorded inputs are incomplete.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 

@@ -5,7 +5,7 @@ import { type ProbeLink, type ProbeContext, maxNeighborsRead } from "./context.t
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 import type { RouterPath } from "./router-path.ts"
 
-/** An address of this node, and one of the peer. */
+/** The source address (on this node) and the destination address (on a BGP peer) of a test connection. */
 export interface AddressPair {
   readonly source: Ip
   readonly destination: Ip
@@ -14,8 +14,8 @@ export interface AddressPair {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds a source and destination for which the peer has no neighbor configured, and so expects no password: a second
- * address of this node, or both link-local addresses. Returns undefined if there is none.
+ * Finds a pair of addresses for which the BGP peer has no neighbor configured, and therefore expects no password. The source is a
+ * second address of this node, or else both addresses are link-local. Returns undefined if there is no such pair.
  */
 export async function findAlternateSource(
   { link, peer, gateway }: RouterPath,

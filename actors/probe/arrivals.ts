@@ -9,7 +9,7 @@ import type { RequestCountsReply, Layer2Command } from "../layer2/messages.ts"
 import { failAllProbes, sleepInProbe, toProbeSuccess } from "./context.ts"
 import type { ArrivalProbeName } from "./messages.ts"
 
-/** The wait before request counters are read. The layer 2 thread aggregates its counters within this time. */
+/** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
 const countedWithinMs = 300
 const answerWithinMs = 500
 

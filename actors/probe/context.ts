@@ -23,7 +23,7 @@ export interface ProbeContext {
 /** An interface of this node, and whether its speaker can announce there. */
 export interface ProbeLink extends NetworkInterface {
   readonly canAnnounce: boolean
-  /** The first rule that prevents the speaker from answering ARP or NDP on this interface. */
+  /** The first reason why the speaker cannot answer ARP or NDP on this interface, if any. */
   readonly restriction?: ObservedInterface["restriction"]
 }
 

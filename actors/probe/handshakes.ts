@@ -43,8 +43,8 @@ interface Waiting {
 }
 
 /**
- * Sends half-open TCP probes as raw frames on one link. An ordinary socket would be handled by this node's own Service
- * rules.
+ * Sends half-open TCP probes as raw frames on one interface. An ordinary socket cannot be used, because the rules of kube-proxy
+ * on this node would intercept packets to a Service address.
  */
 export class HandshakeProber {
   readonly #link: ProbeLink
@@ -78,7 +78,8 @@ export class HandshakeProber {
     const result = await new Promise<HandshakeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
-        // The packet loop does not run microtasks between frames.
+        // Resolve from an immediate callback, because the loop that receives packets does not run promise callbacks between
+        // frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }
@@ -96,7 +97,7 @@ export class HandshakeProber {
       }
       transmit()
     })
-    // Reset the half-open connection on the server.
+    // Send a RST, so that the server does not keep the half-open connection.
     if (result.outcome === "accepted") {
       const reset = { ...segment, sequence: (segment.sequence + 1) >>> 0, syn: false, rst: true }
       this.#socket.send(buildTcpFrame(mac, this.#link.mac, reset))

@@ -23,11 +23,11 @@ export type ProbeReply =
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
-/** The names of the probes that the observer thread runs. All other probes read counters of the layer 2 thread. */
+/** The names of the probes that run in the probe thread. The remaining probes only read counters from the layer 2 thread. */
 export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
 export type ArrivalProbeName = "receivedRequests" | "clients"
 
-/** A request to the observer thread. It sends packets only to the addresses in `subject`. */
+/** A request that the probe thread run probes. The thread sends packets only to the addresses in `subject`. */
 export interface ObserverRequest {
   readonly kind: "observe"
   readonly probeNames: readonly ObserverProbeName[]
@@ -46,11 +46,11 @@ export interface ProbeSubject {
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
   readonly endpoints: readonly EndpointTarget[]
-  /** The number of endpoint ports beyond the probe limit. */
+  /** The number of endpoint ports that are not probed, because there are more than the limit. */
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
   readonly leader?: AnnouncingNode
-  /** The addresses of the node for the `nextHop` probe. */
+  /** The IP addresses of the BGP-announcing node whose Service ports the `nextHop` probe tests. */
   readonly nextHopAddresses: readonly string[]
   /** The BGP sessions of this node. */
   readonly sessions: readonly SessionReport[]

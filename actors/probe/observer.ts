@@ -62,7 +62,8 @@ async function runProbes(
 ): Promise<Observations["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
-  if (host === undefined) return failAllProbes(message.probeNames, "the probe thread has no access to the host")
+  if (host === undefined)
+    return failAllProbes(message.probeNames, "the probe thread cannot read this node's routes and network settings")
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
   const links = listProbeLinks(interfaces.value, exclude)
   const context: ProbeContext = { environment, host, budget, subject: message.subject, links }

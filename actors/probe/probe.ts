@@ -88,7 +88,7 @@ async function handleRequest(
   const answers =
     reply.ok && known !== undefined
       ? await runProbes(state, probeNames, { ...reply.value, known, targets }, context)
-      : failAllProbes(probeNames, "the announcer of this speaker does not answer")
+      : failAllProbes(probeNames, "the speaker did not return the Service's announcement state in time")
   const durationMs = Math.round(clock.monotonicMs() - fromMs)
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }

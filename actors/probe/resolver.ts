@@ -15,7 +15,7 @@ export interface NeighborReply {
   readonly atMs: number
 }
 
-/** The sender address and monotonic time of a request, by which its replies are recognized. */
+/** The sender IP address and monotonic send time of an ARP or NDP request. They are used to match replies to the request. */
 export interface SentRequest {
   readonly sender: Ip
   readonly atMs: number

@@ -27,7 +27,7 @@ export function findRouterPath(
   { host, links }: Pick<ProbeContext, "host" | "links">,
 ): ProbeResult<RouterPath> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
-  if (peer === undefined) return toProbeFailure("not-known", "the address of the peer is not known yet")
+  if (peer === undefined) return toProbeFailure("not-known", "the address of the BGP peer is not known yet")
   // A link-local peer cannot be found by a route lookup.
   const named = links.find(({ name }) => name === transport.interface)
   if (named !== undefined) return toProbeSuccess({ link: named, peer })
@@ -36,7 +36,7 @@ export function findRouterPath(
   if (!path.ok) return toProbeSystemError(path.error)
   const link = links.find(({ index }) => index === path.value.interfaceIndex)
   const gateway = path.value.gateway === undefined ? undefined : parseIp(path.value.gateway)
-  if (link === undefined) return toProbeFailure("failed", "the interface to the peer no longer exists")
+  if (link === undefined) return toProbeFailure("failed", "the interface that leads to the BGP peer no longer exists")
   return toProbeSuccess(omitUndefined({ link, peer, gateway }))
 }
 

@@ -30,7 +30,7 @@ export function selectProbeLinks(
   return [...shared, ...unnumbered].slice(0, maxLinks)
 }
 
-/** Returns the leader's node address that is in a subnet of `link`, if there is one. */
+/** Returns the IP address of the announcing node that is in a subnet of this node's interface `link`, if there is one. */
 export const findLeaderAddress = (
   link: Pick<ProbeLink, "addresses">,
   family: Family,

@@ -30,7 +30,7 @@ export function pickAddressInPrefix(
   return undefined
 }
 
-/** Removes each prefix whose reverse path result equals that of the enclosing prefix. The longest prefix comes first. */
+/** Removes each source prefix that has the same return path as its enclosing prefix. Sorts the rest by length, longest first. */
 export function aggregateSourceRoutes(sources: readonly SourceRoute[]): readonly SourceRoute[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
@@ -46,8 +46,8 @@ export function aggregateSourceRoutes(sources: readonly SourceRoute[]): readonly
 }
 
 /**
- * Returns true if two sources have the same reverse path result. The gateway matters only for rejected sources;
- * otherwise each node's Pod route would be listed.
+ * Returns true if two source prefixes have the same `rp_filter` result and return interface. Gateways are compared only for
+ * rejected prefixes, so that the routes to the Pod subnets of all nodes can be merged.
  */
 const hasSameResult = (a: SourceRoute, b: SourceRoute): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

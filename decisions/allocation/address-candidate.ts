@@ -10,10 +10,13 @@ export interface AddressRetention {
 /** The result of probing an address on the network. */
 export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
-/** The facts about an address that a pool must consider before it assigns the address. Empty if there are none. */
+/**
+ * Reasons why a pool should avoid assigning an address: it is retained for a Service, is used elsewhere, or has a conflict
+ * according to a probe. All fields are absent if nothing is known about the address.
+ */
 export interface Reservation {
   readonly retention?: AddressRetention
-  /** A description of another use of the address, such as "the address of node n1". */
+  /** A description of what else uses the IP address, such as "the address of node n1". */
   readonly knownUse?: string
   readonly probe?: ProbeStatus
 }
@@ -21,14 +24,15 @@ export interface Reservation {
 /** The reservations of one pool, by address. */
 export type PoolReservations = ReadonlyMap<Ip, Reservation>
 
-/** An unassigned address that a pool could assign, with the reasons to avoid it. */
+/** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
 export interface AddressCandidate extends Reservation {
   readonly address: Ip
 }
 
 /**
- * Orders candidates for the Service `key`, best first: addresses without a known use before those with one; among each,
- * its own retained address, then free ones, then those retained for other Services, oldest first.
+ * Sorts addresses by their suitability for the Service `key`, best first. Addresses that are known to be used elsewhere come
+ * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
+ * oldest first.
  */
 export function compareCandidates(key: ServiceKey, a: Reservation, b: Reservation): number {
   const getRank = ({ retention }: Reservation) => (retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1))

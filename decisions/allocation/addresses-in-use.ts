@@ -3,7 +3,7 @@ import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { type Ip, ipFromNumber, parseIp } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 
-/** Addresses that are in use or unusable. Each value completes the sentence "192.0.2.1 is …". */
+/** Addresses that are used elsewhere or unusable, each with a description such as "the address of node n1". */
 export type AddressesInUse = ReadonlyMap<Ip, string>
 
 function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[], description: string): void {
@@ -22,20 +22,23 @@ export function findAddressesInConfiguration({ nodes, peers, pools }: Configurat
   }
   for (const { name, internalIPs, externalIPs = [] } of nodes)
     addUse(uses, [...internalIPs, ...externalIPs], `the address of node ${name}`)
-  // The API does not show netmasks. A CIDR of a usual subnet size that contains a node is taken for its subnet.
+  // Node objects have no netmasks. Assume that a pool's CIDR is the nodes' subnet if it contains a node's address and is at least
+  // as large as a /24 (IPv4) or /64 (IPv6).
   for (const subnet of pools.flatMap(({ spec }) => spec.addresses.flatMap((text) => parsePrefix(text) ?? []))) {
     const { family, length, text } = subnet
     if (length > (family === "ipv4" ? 24 : 64)) continue
     if (!nodes.some(({ internalIPs }) => internalIPs.some((ip) => prefixContains(subnet, ip)))) continue
     const { first, last } = getPrefixBounds(subnet)
-    uses.set(ipFromNumber(first, family), `the network address of ${text}, which contains nodes`)
-    if (family === "ipv4")
-      uses.set(ipFromNumber(last, family), `the broadcast address of ${text}, which contains nodes`)
+    uses.set(ipFromNumber(first, family), `the network address of the node subnet ${text}`)
+    if (family === "ipv4") uses.set(ipFromNumber(last, family), `the broadcast address of the node subnet ${text}`)
   }
   return uses
 }
 
-/** Finds the addresses of a Service that do not come from the controller with this class (empty for none). */
+/**
+ * Finds the addresses of a Service that this controller did not assign: cluster IPs, external IPs, and addresses from another
+ * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
+ */
 export function findAddressesInServices(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()

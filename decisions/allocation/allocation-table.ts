@@ -14,17 +14,20 @@ import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
-/** A request from an allocation decision. Pool actors handle it in the controller, an `AllocationTable` elsewhere. */
+/** A request to assign or release addresses. The controller's pool actors handle it, or an `AllocationTable` in a simulation. */
 export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
-/** A request to one pool. If it succeeds, the Service releases its other addresses, except those in `otherPool`. */
+/**
+ * A request that one pool assign addresses to a Service. On success, the Service releases its addresses in all other pools,
+ * except `otherPool`.
+ */
 export type PoolRequest = AssignOptions & {
   readonly pool: string
   readonly terms: SharingConstraints
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
-    /** Assigns the lowest free address of each family in addition to `keep`: all of them, or none. */
+    /** Assigns the lowest free address of each of `families`, or fails if one is missing. The Service also keeps `keep`. */
     | { readonly kind: "take"; readonly families: readonly Family[]; readonly keep: readonly Ip[] }
   )
 
@@ -43,7 +46,7 @@ export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
-/** Returns the Service's assignment after a pool has granted `addresses`. */
+/** Returns the Service's addresses in all pools, after the requested pool has assigned `addresses` to it. */
 export function applyGrant(
   before: ServiceAssignment | undefined,
   { pool, terms, otherPool }: PoolRequest,
@@ -53,7 +56,7 @@ export function applyGrant(
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
 
-/** The assignments of all pools, without actors. */
+/** Tracks the address assignments of all pools synchronously. The controller instead runs one actor for each pool. */
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, Pool> = new Map()
@@ -85,7 +88,7 @@ export class AllocationTable {
     return response
   }
 
-  /** Registers addresses that a Service already has. Ignores those that it cannot have. */
+  /** Registers addresses that a Service already has. Skips addresses that are in no pool or conflict with another Service. */
   adopt({ terms, addresses: all }: Assignment): void {
     let otherPool = ""
     for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
@@ -104,12 +107,15 @@ export class AllocationTable {
     return this.#assignments.get(key)
   }
 
-  /** Applies the result of `Reservations.takeChanges`. */
+  /** Passes changed address reservations, as returned by `Reservations.takeChanges`, to the pools that they belong to. */
   reserve(changes: ReadonlyMap<string, PoolReservations>): void {
     for (const [pool, reservations] of changes) this.#allocators.get(pool)?.reserve(reservations)
   }
 
-  /** Replaces the pools and drops all reservations. A Service keeps addresses that the new pools contain, under any name. */
+  /**
+   * Replaces the pools and clears all address reservations. A Service keeps its addresses if the new pools contain them, even if
+   * a pool was renamed.
+   */
   reconfigure(pools: ReadonlyMap<string, Pool>): void {
     const before = [...this.#assignments.values()]
     this.#allocators = new Map([...pools].map(([name, pool]) => [name, new PoolAllocator(pool)]))

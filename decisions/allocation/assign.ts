@@ -10,7 +10,7 @@ import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 
-/** A decision in progress. It yields each request to a pool and resumes with the response. */
+/** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
 export type AllocationSteps<T> = Generator<AllocationRequest, T, PoolResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
@@ -49,7 +49,8 @@ export function* assignAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // The dry run keeps the first pool from granting an address that would have to be released again.
+  // With two pools, first check the second with a dry run. If it refuses, the first pool has assigned nothing that must be
+  // undone.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -65,13 +66,15 @@ export function* assignAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/** Returns the reserved addresses that an exhausted pool offers instead of free ones, as a list of zero or one offers. */
+/**
+ * Returns the reserved addresses that an exhausted pool offers as a last resort. The result has one list of addresses, or none.
+ */
 export const listFallbackCandidates = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
- * Assigns reserved addresses in addition to `keep`. Each offer has one address per family, and the offer whose worst
- * address ranks best is taken. Returns undefined if there are no offers.
+ * Assigns reserved addresses as a last resort. The Service also keeps the addresses in `keep`. Each offer has one address per IP
+ * family, and offers are compared by their least suitable address. Returns undefined if there are no offers.
  */
 export function* assignFallback(
   context: DecisionContext,
@@ -93,8 +96,8 @@ export function* assignFallback(
 }
 
 /**
- * Assigns one address of each family from the named pools, in addition to `keep`. Uses a reserved address only if
- * these pools have no free one.
+ * Assigns one address of each IP family from the named pools. The Service also keeps the addresses in `keep`. An address that is
+ * retained for a Service or used elsewhere is assigned only if the pools have no free one.
  */
 export function* assignFromPool(
   context: DecisionContext,
@@ -128,8 +131,8 @@ export function* assignFromPool(
 }
 
 /**
- * Runs steps that assign new addresses, and has the pools apply `troupe.dev/exclude` and `troupe.dev/probe-before-assign`
- * to them. Stops at the first address that must be probed, so that a pending probe never leads to another pool.
+ * Runs an allocation of new addresses, and makes the pools enforce their annotations `troupe.dev/exclude` and
+ * `troupe.dev/probe-before-assign`. If an address must be probed first, the allocation stops instead of trying another pool.
  */
 export function* withConflictChecks<T>(
   { service, pools, hints }: DecisionContext,

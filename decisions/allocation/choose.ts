@@ -70,8 +70,8 @@ function* assignRequested(
 }
 
 /**
- * Returns the family combinations that a Service accepts. As in MetalLB, IPv4 comes first in a dual-stack assignment,
- * regardless of `ipFamilies`.
+ * Returns the combinations of IP families that a Service accepts, best first. As in MetalLB, IPv4 comes first in a dual-stack
+ * assignment, regardless of `ipFamilies`.
  */
 function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFamilies }: ServiceFacts): FamilyOptions {
   if (family !== "dual") return [[family]]
@@ -81,7 +81,10 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
-/** Assigns the retained addresses, or at least one of them. Only pools that could serve a new Service like this one count. */
+/**
+ * Gives the Service its previous addresses back, or at least one of them. An address is restored only if the Service could also
+ * get a new address from the same pool.
+ */
 function* restoreRetained(
   context: DecisionContext,
   names: readonly string[],
@@ -95,7 +98,7 @@ function* restoreRetained(
       const pool = findPool(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // For a current address, an earlier reason already explains the loss.
+      // If the Service currently has this address, `keepAddresses` has already recorded why it cannot keep it.
       if (!parseCurrentAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
@@ -132,8 +135,9 @@ function* chooseFromPools(
 }
 
 /**
- * Tries pinned pools, then unrestricted ones. Within a tier, a pool that offers all families wins regardless of its
- * priority. If no pool has a free address, takes the oldest retained one, and as a last resort one with a known use.
+ * Assigns addresses to a Service that requests no pool. It first tries the pools whose `serviceAllocation` selects the Service,
+ * and then the unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority. If no
+ * address is free, it takes the one that has been retained longest, and as a last resort one that is known to be used elsewhere.
  */
 function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
   const { service, terms, pools, reasons } = context
@@ -144,7 +148,8 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that has offered reserved addresses: after a single free address, `addFamily` would take a reserved one.
+        // Skip a pool that could offer both IP families only by using reserved addresses. If the Service took one free address
+        // from that pool, `addFamily` would then add a reserved one.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -153,7 +158,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         const [addresses] = listFallbackCandidates(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Retention must not cost a PreferDualStack Service an IP family.
+        // Prefer addresses that are retained for other Services to giving a PreferDualStack Service fewer IP families.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

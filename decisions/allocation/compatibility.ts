@@ -46,7 +46,9 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
   }
 }
 
-/** Returns true if a compatible pool selects the Service explicitly. */
+/**
+ * Returns true if the pool's `serviceAllocation` selects the Service explicitly. The pool must already pass `checkPoolAccess`.
+ */
 export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIdentity, "namespace">): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 

@@ -31,8 +31,8 @@ const ruleText: Readonly<Record<Rule, string>> = {
 }
 
 /**
- * Returns the rule that assigns this pool to the Service. It depends on no other state, so the condition is stable
- * across restarts.
+ * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
+ * Service and the pool, so it does not change when the controller restarts.
  */
 export function findAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
@@ -65,15 +65,15 @@ export function buildAddressCondition(
 }
 
 /**
- * Returns true if the condition alone justifies a status write. A missing condition on a fully served Service does not,
- * so a migration from MetalLB changes no Service.
+ * Returns true if the Service's status must be written just to update its `AddressAssigned` condition. The condition is not added
+ * to a Service that has all its addresses, so that migrating from MetalLB does not modify any Service.
  */
 export function needsConditionWrite(
   { conditions }: ServiceFacts,
   wanted: ServiceCondition | undefined,
   isWaitingForRelease: boolean,
 ): boolean {
-  // A probe ends within seconds, and its result is written anyway.
+  // Do not write the condition `ProbePending`. The conflict probe ends within seconds, and the status is written then.
   if (wanted?.reason === refusalReason["probe-pending"]) return false
   const present = conditions?.[addressAssignedConditionType]
   if (present === undefined) return wanted !== undefined && (wanted.status !== "True" || isWaitingForRelease)
@@ -118,7 +118,7 @@ function buildUnassigned(
     return { status: "False", reason: refusalReason[last.error.kind], message: keeps + describeAllocationReason(last) }
   if (last?.kind === "no-pools" || last?.kind === "no-cluster-ips" || last?.kind === "dual-stack-needs-two-cluster-ips")
     return { status: "False", reason: unservable[last.kind], message: describeAllocationReason(last) }
-  // The Service's IP families are invalid, so its addresses were left unchanged.
+  // The Service's cluster IPs have no valid combination of IP families, so its load-balancer addresses were left unchanged.
   return {
     status: "Unknown",
     reason: "UnknownFamily",

@@ -93,12 +93,12 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   if (chosen.value.method === "requested-addresses") addAddressInUseReasons(context, addresses)
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
-  // MetalLB adds the second address in the next reconcile. Here a single reconcile must reach the final state.
+  // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.
   if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
 }
 
-/** Adds an address of the other family, from the same pool or a requested one. */
+/** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
 function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
@@ -126,11 +126,13 @@ function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContex
       reasons.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
-/** Returns true if a release by another Service or host could resolve the refusal. */
+/** Returns true if the allocation could succeed once another Service or host releases an address or port. */
 const isTransient = ({ kind }: AllocationRefusal): boolean =>
   ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
-/** Returns true if the Service released an address or port, or changed its sharing terms. */
+/**
+ * Returns true if the Service gave up an address or port, or changed its sharing key or selector. Waiting Services may then fit.
+ */
 export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true

@@ -29,7 +29,8 @@ export interface AllocationResult {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The pool's name, or two names separated by a comma. If it is absent despite addresses, the status stays unchanged.
+   * The pool's name, or two names separated by a comma. If it is absent while `ingress` is not empty, the Service's addresses and
+   * pool annotation are left as they are.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
@@ -46,7 +47,7 @@ export interface PendingEvent {
 /** The outcome of an allocation decision with its reasons. */
 export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
-/** The inputs of one decision, and the reasons and Events collected so far. */
+/** The inputs of one allocation decision, and the reasons and Kubernetes Events collected so far. */
 export interface DecisionContext {
   readonly service: ServiceFacts
   readonly terms: SharingConstraints
@@ -78,7 +79,10 @@ export function addAddressInUseReasons({ hints, reasons }: DecisionContext, addr
 export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.filter(({ ip }) => ip !== "").map(({ ip }) => parseIp(ip) ?? "<nil>")
 
-/** Builds the verdict. Compares only the addresses in the status, because the API server adds other fields. */
+/**
+ * Builds the final allocation decision, with its annotations, condition and Events. To detect a status change, it compares only
+ * the IP addresses, because the API server adds other fields.
+ */
 export function buildVerdict(
   { service, pools, reasons, events }: DecisionContext,
   conclusion: AllocationResult,
@@ -94,7 +98,7 @@ export function buildVerdict(
     hasMoved ||
     Object.keys(annotations).length > 0 ||
     needsConditionWrite(service, condition, conclusion.isWaitingForRelease)
-  // Without a change, every reconcile would repeat these warnings.
+  // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {
     decision: {

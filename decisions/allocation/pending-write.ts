@@ -5,15 +5,18 @@ import { addressAssignedConditionType, needsConditionWrite } from "./condition.t
 import type { AllocationOutcome } from "./outcome.ts"
 import { poolAnnotation } from "./request.ts"
 
-/** A status write that the watch does not show yet. Decisions treat the Service as if the write had been applied. */
+/** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
 export interface PendingWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
   readonly isWritten: boolean
-  /** Resource versions known to precede the write. */
+  /** The Service's resource versions that are known to be older than this write. */
   readonly basedOn: readonly string[]
-  /** Statuses that the watch may still show: the one before the decision, and those of earlier writes. */
+  /**
+   * The outdated values of `status.loadBalancer.ingress` that the watch may still deliver: the value before the decision, and the
+   * values of earlier writes.
+   */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -22,8 +25,8 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if `facts` precede the write. After a successful write, any unknown resource version is newer. Before
- * that, a new version with the old status means that another field was changed.
+ * Returns true if the watched Service (`facts`) does not reflect the status write yet. Once the write has succeeded, any unknown
+ * resource version reflects it. Until then, a new resource version with the old status means that some other field changed.
  */
 export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
@@ -44,13 +47,14 @@ export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<Pending
   })
 }
 
-/** Returns true if the resource version of `facts` is known to precede the write. */
+/** Returns true if this version of the Service is known to be older than the pending status write. */
 export const predatesWrite = (pendingWrite: PendingWrite | undefined, facts: ServiceFacts): boolean =>
   pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
 /**
- * Returns the status to write for an outcome, or undefined if the Service already has it. `effective` is the Service
- * after its pending write, and `isStale` is true if `facts` precede that write.
+ * Returns the status to write for an allocation outcome, or undefined if the Service already has it. `facts` is the Service as
+ * last watched, and `effective` is the Service with its pending write applied. `isStale` is true if the watch has not shown that
+ * write yet.
  */
 export function buildDesiredStatus(
   facts: ServiceFacts,

@@ -20,7 +20,7 @@ export interface SharingConstraints {
   readonly backend: string
 }
 
-/** The addresses of a Service and the terms on which it shares them. */
+/** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
 export interface Assignment {
   readonly terms: SharingConstraints
   readonly addresses: readonly Ip[]
@@ -38,11 +38,14 @@ interface AddressUsers {
   sharers: readonly SharingConstraints[]
 }
 
-/** Modifies a request to a pool. */
+/** Options of a request that a pool assign addresses. */
 export interface AssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
-  /** Refuses excluded and conflicting addresses, and with `requireProbe` unprobed ones. `except` lists exempt addresses. */
+  /**
+   * If set, the pool refuses addresses that it excludes, or for which a probe found a conflict. With `requireProbe`, it also
+   * refuses addresses that have not been probed yet. The addresses in `except` are not checked.
+   */
   readonly checkNew?: { readonly except: readonly Ip[]; readonly requireProbe: boolean }
 }
 
@@ -58,7 +61,7 @@ export class PoolAllocator {
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
-  /** Shareable addresses by sharing key and backend. */
+  /** The assigned addresses that more Services can share, indexed by `allow-shared-ip` value and Pod selector. */
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
 
@@ -79,7 +82,7 @@ export class PoolAllocator {
     return { assigned: { ...this.#assigned }, available: { ...this.#available } }
   }
 
-  /** Replaces the reservations of these addresses. Existing assignments are not affected. */
+  /** Updates the reasons to avoid these addresses in new assignments. Services that already have such an address keep it. */
   reserve(changes: PoolReservations): void {
     for (const [address, reservation] of changes) {
       if (Object.keys(reservation).length === 0) this.#reservations.delete(address)
@@ -88,7 +91,7 @@ export class PoolAllocator {
     }
   }
 
-  /** Replaces the Service's addresses in this pool with exactly these. A refusal changes nothing. */
+  /** Assigns exactly `addresses` to the Service, in place of those that it has in this pool. If refused, nothing changes. */
   assign(
     terms: SharingConstraints,
     addresses: readonly Ip[],
@@ -106,8 +109,8 @@ export class PoolAllocator {
   }
 
   /**
-   * Assigns the lowest unreserved address of each family in addition to `keep`, searching the blocks in order. If only
-   * reserved addresses are left, the refusal offers the best ones as `fallback`.
+   * Assigns the lowest free address of each IP family, searching the pool's ranges in order. The Service also keeps the addresses
+   * in `keep`. If only reserved addresses are left, the request is refused, and the refusal lists the best of them in `fallback`.
    */
   take(
     terms: SharingConstraints,
@@ -153,14 +156,14 @@ export class PoolAllocator {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
       return { kind: "address-excluded", address, pool: this.pool.name }
-    // A probe for an assigned address would be answered by our own speaker.
+    // Skip the conflict probe for an address that is already assigned, because Troupe's own speaker would answer it.
     if (this.#used.has(address)) return undefined
     const probe = this.#reservations.get(address)?.probe
     if (probe?.kind === "conflict") return { kind: "address-conflict", address, mac: probe.mac }
     return requireProbe && probe === undefined ? { kind: "probe-pending", address } : undefined
   }
 
-  /** Marks an address as taken while it is assigned or reserved. Returns false if it is excluded. */
+  /** Updates the index of free addresses: an assigned or reserved address is not free. Returns false if the pool excludes it. */
   #updateFreeSpace(address: Ip): boolean {
     const number = ipToNumber(address)
     const space = this.#findBlock(address, number)?.space
@@ -207,7 +210,7 @@ export class PoolAllocator {
     if (this.#updateFreeSpace(address)) this.#available[getIpFamily(address)]++
   }
 
-  /** Indexes an address under the sharing terms of the Service that joined it last. */
+  /** Updates the index of shareable addresses with the sharing key and Pod selector of the Service that got `address` last. */
   #reindex(
     address: Ip,
     used: AddressUsers,

@@ -27,13 +27,15 @@ export type AllocationRefusal =
       readonly reasons: "key" | "pods"
     }
   | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
-  /** The pool has no free address of a wanted family. `free` lists the families that it could still serve. */
+  /**
+   * The pool has no free address in one of the `wanted` IP families. `free` lists the families in which it still has addresses.
+   */
   | {
       readonly kind: "pool-exhausted"
       readonly pool: string
       readonly wanted: readonly Family[]
       readonly free: readonly Family[]
-      /** One address for each wanted family, if the pool could serve the request with reserved addresses. */
+      /** The reserved addresses, one for each wanted IP family, that the pool could assign as a last resort. */
       readonly fallback?: readonly AddressCandidate[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
@@ -59,7 +61,7 @@ export type IpFamilyError = {
   readonly addresses: readonly string[]
 }
 
-/** One step of an allocation decision. A verdict lists them in order. */
+/** One step in the reasoning of an allocation decision, such as skipping a pool or keeping an address. */
 export type AllocationReason =
   | { readonly kind: "not-a-load-balancer"; readonly type: string }
   | { readonly kind: "no-pools" }
@@ -84,7 +86,9 @@ export type AllocationReason =
       readonly pool: string
       readonly method: AssignmentMethod
     }
-  /** The Service did not get its retained address back. A text in `cause` completes the sentence "192.0.2.1 is …". */
+  /**
+   * The Service did not get its previous address back. If `cause` is a string, it is a phrase such as "the address of node n1".
+   */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
   | { readonly kind: "retention-overridden"; readonly address: Ip; readonly service: ServiceKey }
@@ -138,7 +142,7 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
     case "address-conflict":
       return `${refusal.address} is in use by the host with MAC ${refusal.mac}`
     case "probe-pending":
-      return `waiting for a speaker to probe ${refusal.address}`
+      return `waiting for a speaker to probe ${refusal.address} for an address conflict`
     case "pool-unknown":
       return `unknown pool ${quoteGoString(refusal.pool)}`
     case "none-available":
@@ -175,7 +179,7 @@ function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { 
   return `Services ${reasons === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
 }
 
-/** Names the missing family unless the pool is completely full. */
+/** Formats MetalLB's error for an exhausted pool. It names the missing IP family, unless the pool has no free address at all. */
 function describeExhausted(pool: string, wanted: readonly Family[], free: readonly Family[]): string {
   if (free.length === 0) return `no available IPs in pool ${pool}`
   const [only] = wanted
@@ -222,8 +226,8 @@ export function describeAllocationReason(reason: AllocationReason): string {
       return `${reason.address} was retained for ${reason.service}, but no other address is free`
     case "not-probed":
       return reason.cause === "timed-out"
-        ? `${reason.address} was assigned without a probe because no speaker returned a result in time`
-        : `${reason.address} would be probed first, and skipped if a host answers`
+        ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
+        : `${reason.address} would first be probed by ARP or NDP, and skipped if another host uses it`
     case "family-not-added":
       return `cannot assign additional IP in PreferDualStack: ${describeAllocationRefusal(reason.refusal)}`
     case "not-assigned":
@@ -240,7 +244,10 @@ function describeRestoreFailure(cause: string | AllocationRefusal): string {
     : describeAllocationRefusal(cause)
 }
 
-/** Describes the reasons that the Service's condition does not show: retention, known uses and skipped probes. */
+/**
+ * Describes the allocation details that the Service's condition omits: restored or retained addresses, addresses that are also
+ * used elsewhere, and skipped conflict probes.
+ */
 export const describeRetentionAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "retained") return "restored from an earlier assignment"

@@ -74,8 +74,8 @@ export function canAddFamily(service: ServiceFacts, addresses: readonly string[]
 }
 
 /**
- * Returns true if a PreferDualStack Service requests one of its two addresses. It keeps that one, whereas MetalLB
- * removes both.
+ * Returns true if a PreferDualStack Service has two addresses and requests only one of them. Troupe then keeps the requested
+ * address, whereas MetalLB removes both.
  */
 export const requestsOneOfDualStackPair = (
   service: ServiceFacts,
@@ -87,14 +87,17 @@ export const requestsOneOfDualStackPair = (
   requested.length === 1 &&
   requested.every((ip) => current.includes(ip))
 
-/** Reads the sharing key, ports and backend of a Service, as MetalLB does. */
+/**
+ * Reads what determines whether a Service can share an address: its `allow-shared-ip` value, ports and selector, as in MetalLB.
+ */
 export function getSharingConstraints(service: ServiceFacts): SharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,
     ports: service.ports.map(({ protocol, port }) => `${protocol}/${port}`),
     sharing: readAnnotation(service, "allow-shared-ip"),
-    // With the Local policy, all Services on an address must have their Pods on the same nodes.
+    // With `externalTrafficPolicy: Local`, Services that share an address need the same selector, so that their Pods are the
+    // same.
     backend: service.externalTrafficPolicy === "Local" ? selector.map(([k, v]) => `${k}=${v}`).join(",") : "",
   }
 }

@@ -16,16 +16,19 @@ type Pools = ReadonlyMap<string, Pool>
 export interface AllocationHints {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** Known uses of the retained, requested and current addresses. */
+  /** Other uses of the Service's previous, requested and current addresses, such as being the IP address of a node. */
   readonly knownUses?: AddressesInUse
   /**
-   * Whether new addresses wait for a conflict probe. With `required` they do, if the pool asks for probes. `timed-out`
-   * means that no speaker responded. Absent in a simulation.
+   * Whether a new address must first be probed by ARP or NDP for conflicts. `required`: yes, if its pool asks for probes.
+   * `timed-out`: no, because no speaker responded in time. Absent if the allocation is only simulated.
    */
   readonly probing?: "required" | "timed-out"
 }
 
-/** Collects retention, known uses and probe results by address, independently of the pools. */
+/**
+ * Tracks the reasons not to assign an address: it is retained for a Service, is used elsewhere, or has a conflict according to a
+ * probe. The data is independent of the pools, so it survives their reconfiguration.
+ */
 export class Reservations {
   readonly retention: RetentionTable
   readonly #changed = new Set<Ip>()
@@ -37,7 +40,7 @@ export class Reservations {
     this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
   }
 
-  /** Replaces the known uses from one source: a Service's key, or `configuration`. */
+  /** Records which addresses `source` uses or makes unusable. `source` is a Service's `namespace/name`, or `configuration`. */
   setKnownUses(source: string, uses: AddressesInUse | undefined): void {
     const previous = this.#usesBySource.get(source)
     if (isDeepStrictEqual(previous, uses)) return
@@ -55,7 +58,7 @@ export class Reservations {
     }
   }
 
-  /** Drops the known uses of all Services except these. */
+  /** Forgets the addresses recorded by `setKnownUses` for every Service that is not in `services`. */
   pruneKnownUses(services: ReadonlySet<ServiceKey>): void {
     for (const source of this.#usesBySource.keys())
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
@@ -76,20 +79,20 @@ export class Reservations {
     return omitUndefined({ retained, knownUses: knownUses.size > 0 ? knownUses : undefined })
   }
 
-  /** Returns true if the Service has no address, and no pool contains the address that it would get back. */
+  /** Returns true if the Service has no address and requests none, and its previous address is not in any pool. */
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
     return findPool(pools, [address]) === undefined && getValidRequestedAddresses(service).length === 0
   }
 
-  /** Makes the next `takeChanges` return every reservation, for pools that start empty. */
+  /** Makes the next `takeChanges` return all reservations. This is needed when the pools' allocators are recreated. */
   markAllChanged(): void {
     for (const map of [this.retention.byAddress, this.#sourcesByAddress, this.#probes])
       for (const address of map.keys()) this.#changed.add(address)
   }
 
-  /** Returns the reservations that changed since the last call, by pool name. */
+  /** Returns the address reservations that changed since the last call, grouped by pool name, and clears the list of changes. */
   takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
     const byPool = new Map<string, Map<Ip, Reservation>>()
     for (const address of this.#changed) {

@@ -15,15 +15,15 @@ import { findPool } from "./pool-index.ts"
 import { getSharingConstraints } from "./request.ts"
 
 /**
- * How long a Service still prefers the address of a deleted pool to its replacement. When all pools are deleted one
- * after another, Services pass through the remaining ones, and those short-lived addresses are not the ones to restore.
+ * How long a Service's address from a deleted pool is remembered after the Service got another address. When pools are deleted
+ * one after another, a Service briefly gets addresses from the remaining pools. The original address is the one to restore later.
  */
 const replacementGraceMs = 60_000
 
 /** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
 export class RetentionTable {
   readonly retentionMs: number
-  /** A counter that is incremented on every change of the table. */
+  /** A counter that is incremented whenever a record of a Service's addresses changes. */
   revision = 0
   /** Number of records dropped because of the size limit. */
   evictions = 0
@@ -63,7 +63,9 @@ export class RetentionTable {
     this.#set(key, { addresses: [...orphaned, ...addresses] })
   }
 
-  /** Starts the retention period, unless it is already running. */
+  /**
+   * Marks the Service's addresses as released, which starts their retention period. Does nothing if they are already released.
+   */
   release(key: ServiceKey, nowMs: number): void {
     const record = this.#records.get(key)
     this.#replacements.delete(key)
@@ -71,8 +73,8 @@ export class RetentionTable {
   }
 
   /**
-   * Applies the changes that another writer made between `base` and `stored`. Records of Services that hold addresses
-   * are not affected. Any other record counts as released until `update` is called for it.
+   * Merges in the changes that another controller made to the saved records, from version `base` to version `stored`. Records of
+   * Services that currently hold addresses are not changed. A merged record counts as released until `update` is called for it.
    */
   merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
@@ -83,7 +85,10 @@ export class RetentionTable {
     }
   }
 
-  /** Drops expired records. Beyond the size limit it drops the oldest released ones, and as a last resort held ones. */
+  /**
+   * Removes expired records. If the rest exceed the size limit, it also removes records of released addresses, oldest first, and
+   * finally records of addresses that are still assigned.
+   */
   prune(nowMs: number): void {
     for (const [key, { addresses, sinceMs }] of this.#replacements) {
       if (nowMs - sinceMs < replacementGraceMs) continue
@@ -101,7 +106,7 @@ export class RetentionTable {
     }
   }
 
-  /** Removes an address from the records of its former holders. */
+  /** Stops retaining an address for the Services that had it before. */
   #forget(address: Ip): void {
     for (const { service, releasedAtMs } of this.#byAddress.get(address) ?? []) {
       const addresses = this.#records.get(service)?.addresses.filter((ip) => ip !== address) ?? []

@@ -1,7 +1,7 @@
 /**
- * A Map for keys that are deleted and added repeatedly. V8's Map leaves a tombstone in the hash chain for each
- * deletion, which slows lookups of such a key in a large map. This class reuses the key's slot, and compacts when half
- * of the slots are empty.
+ * A Map that stays fast when the same keys are deleted and added repeatedly. In V8's Map, each deletion leaves a tombstone in the
+ * hash chain, which slows lookups in a large map. This class instead sets a deleted key to undefined, and removes such keys once
+ * they make up half of the map.
  */
 export class TombstoneMap<K, V extends object | string | true> {
   readonly #slots = new Map<K, V | undefined>()
@@ -20,7 +20,7 @@ export class TombstoneMap<K, V extends object | string | true> {
     this.#slots.set(key, value)
   }
 
-  /** Returns false if the key was absent. */
+  /** Removes a key. Returns false if the key was absent. */
   delete(key: K): boolean {
     if (!this.has(key)) return false
     this.#slots.set(key, undefined)

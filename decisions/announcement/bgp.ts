@@ -16,7 +16,7 @@ import {
 } from "./node-eligibility.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
-/** The routes that this node advertises for a Service, or MetalLB's reason for withholding them. */
+/** This node's BGP decision for a Service: the routes to advertise, or the reason why it advertises none. */
 export type BgpDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
@@ -42,7 +42,7 @@ interface LocalPref {
   readonly localPref: number
 }
 
-/** The optional route attributes of a BGPAdvertisement. */
+/** The display name of a BGP route attribute that a BGPAdvertisement may leave unset. */
 type Attribute = "MED" | "AS path prepend"
 
 interface AttributeValue {
@@ -84,7 +84,7 @@ export function decideBgp(
   const reason = findIneligibleReason(view, me)
   if (reason !== undefined) return withhold(withdrawalReasons[reason], { rule: "node-ineligible", reason })
 
-  // As in MetalLB, BGP ignores endpoints without an address, and layer 2 does not.
+  // As in MetalLB, an endpoint without an IP address does not count for BGP, although it counts for layer 2.
   const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
   if (hasLocalTrafficPolicy(service) && !listEndpointNodes(serving).has(me)) {
     return withhold("noLocalEndpoints", { rule: "no-local-endpoints" })
@@ -110,8 +110,8 @@ export function decideBgp(
 }
 
 /**
- * Returns a node that advertises the Service with a ready endpoint, if this node has only terminating ones. Without such
- * a node, this one keeps advertising, as in MetalLB.
+ * If this node has only terminating endpoints, returns another node that advertises the Service and has a ready endpoint. If
+ * there is no such node, this node keeps advertising the Service, as in MetalLB.
  */
 function findReplacementNode(
   serving: readonly Endpoint[],
@@ -173,7 +173,7 @@ function findLocalPrefConflict(overlapping: readonly Pair[]): readonly [LocalPre
   ]
 }
 
-/** Returns the first pair with a conflicting MED or prepend. An unset attribute conflicts with none. */
+/** Returns the first pair of BGPAdvertisements that both set the MED or the AS path prepend count, to different values. */
 function findAttributeConflict(
   overlapping: readonly Pair[],
 ): { readonly attribute: Attribute; readonly between: readonly [AttributeValue, AttributeValue] } | undefined {

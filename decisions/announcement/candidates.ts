@@ -34,7 +34,9 @@ export type ExclusionReason =
 
 /** The inputs of one election. */
 export interface ElectionContext {
-  /** The addresses to elect a node for. The election hashes the first one, and the elected node announces all. */
+  /**
+   * The addresses to elect a node for. The first one is the input of the election hash. The elected node announces all of them.
+   */
   readonly ips: readonly [Ip, ...Ip[]]
   /**
    * All L2Advertisements that select the Service, including those that do not select this node, so that all speakers
@@ -43,28 +45,28 @@ export interface ElectionContext {
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpoints | undefined
-  /**
-   * The local endpoints by which nodes with a ready one rank first. Empty while a MetalLB speaker is a gossip member.
-   */
+  /** The ranking criterion that prefers nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
   readonly preferred: Pick<ElectionPrecedence, "local">
-  /** The node that has one of the addresses as its own. Undefined while a MetalLB speaker is a gossip member. */
+  /**
+   * The node whose own IP address is one of `ips`. Only that node can be elected. Undefined while any MetalLB speaker is running.
+   */
   readonly owner: string | undefined
   readonly policies: ActivePolicies | undefined
   readonly view: ClusterView
 }
 
-/** The input of the joint election for Services that share an address. */
+/** The inputs of the single layer 2 election that is held for all Services that share an address. */
 export interface SharedAddress {
-  /** The addresses of all Services that share the election. The election hashes the first one. */
+  /** The addresses of all Services that take part in this election. The first address is the input of the election hash. */
   readonly ips: readonly [Ip, ...Ip[]]
-  /** The keys of the first few sharing Services, sorted. They are used in messages. */
+  /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
   readonly local: LocalEndpoints
 }
 
-/** Widens an election to other Services, or narrows it to some nodes. */
+/** Options of a layer 2 election: the other Services that it also covers, and the nodes that it is limited to. */
 export interface ElectionScope {
-  /** The joint election of the Services on a shared address. If it is undefined, the Service has its own election. */
+  /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddress | undefined
   /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
@@ -105,7 +107,10 @@ export const selectAdvertisements = (
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
-/** Returns an advertisement with `serviceSelectors` if the Service allows sharing. MetalLB announces no such Service. */
+/**
+ * If the Service has the annotation `allow-shared-ip`, returns an L2Advertisement that has `serviceSelectors`. MetalLB does not
+ * announce a Service with that combination.
+ */
 export const findSharingConflict = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
@@ -144,7 +149,7 @@ export function findExclusionIfAlive(node: string, context: ElectionContext): Ex
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // If the link is down on all candidates, keep them: clients may reach the address through another interface.
+  // If this link is down on every candidate, exclude none of them. Clients may reach the address through another interface.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
@@ -201,7 +206,7 @@ export function describeExclusion(reason: ExclusionReason): string {
     case "address-of-other-node":
       return "the address is the IP address of another node"
     case "link-down":
-      return "its link to the network of the address is down"
+      return "its interface to the address's network is down"
     case "drain-unsupported":
       return "its speaker does not support drains and still elects the drained node"
     case "network-unavailable":
@@ -214,6 +219,6 @@ export function describeExclusion(reason: ExclusionReason): string {
   }
 }
 
-/** Returns the advertisements that the policy `subnet-aware` allows on this node. */
+/** Returns the L2Advertisements under which the election policy `subnet-aware` lets this node announce the addresses. */
 export const filterBySubnet = (covering: readonly L2Advertisement[], { ips, policies, view }: ElectionContext) =>
   covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)

@@ -18,7 +18,7 @@ export interface ClusterView {
   readonly speakerNodes?: ReadonlySet<string>
   /** True if a live gossip member is a MetalLB speaker. Only MetalLB's election rules apply then. */
   readonly mixedRing?: boolean
-  /** Links that live speakers report as down, by node. Absent if there are none, or if `mixedRing` is set. */
+  /** By node, the links that its speaker reports as down. Absent if there are none, or while any MetalLB speaker is running. */
   readonly downLinks?: ReadonlyMap<string, DownLinks>
   /** Nodes that no BGPPeer selects. Absent if there are none, or if there is no BGPPeer. */
   readonly nodesWithoutPeer?: ReadonlySet<string>
@@ -34,7 +34,7 @@ export interface ClusterView {
   readonly withoutDrainSupport?: ReadonlySet<string>
   /** True while this speaker shuts down. */
   readonly leaving?: boolean
-  /** True if fast fail-over is on, so that decisions include the nodes that rank before this one. */
+  /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
   /** The inputs of election policies. Absent if no advertisement sets a policy, or without access to gossip. */
   readonly election?: ElectionFacts

@@ -5,13 +5,17 @@ import type { LocalEndpoints } from "./endpoints.ts"
 /** A candidate with its sort key. */
 export interface RankedCandidate {
   readonly node: string
-  /** Number of Services on the address that need a local endpoint and have none on this node. Default 0. */
+  /**
+   * The number of Services on the address that have `externalTrafficPolicy: Local` and no endpoint on this node. Absent means 0.
+   */
   readonly unserved?: number
-  /** Number of Services that need a local endpoint and have only terminating ones on this node. Default 0. */
+  /**
+   * The number of Services with `externalTrafficPolicy: Local` whose endpoints on this node are all terminating. Absent means 0.
+   */
   readonly terminating?: number
-  /** The epoch in which the node claimed the address, under the election policy `sticky`. The highest epoch wins. */
+  /** Under the election policy `sticky`, the sequence number (epoch) of the node's claim to the address. The highest one wins. */
   readonly claim?: number
-  /** The node's position, from 0, among the nodes that the election policy `spread` prefers for the address. */
+  /** The node's zero-based position in the list of nodes that the election policy `spread` prefers for the address. */
   readonly place?: number
   /** Sum of the preference weights of the matching advertisements. */
   readonly score: number
@@ -19,17 +23,18 @@ export interface RankedCandidate {
   readonly digest: string
 }
 
-/** The ranking criteria that take precedence over MetalLB's score and hash. */
+/** Troupe's additional criteria for ranking nodes in an election. They are compared before MetalLB's score and hash. */
 export interface ElectionPrecedence {
   readonly local?: LocalEndpoints
-  /** The epochs of the `sticky` claims, by node. */
+  /** By node, the sequence number (epoch) of its claim to the address under the election policy `sticky`. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }
 
 /**
- * Ranks the candidates for an address. The first one is the leader. Without `precedence` this is MetalLB's order, so MetalLB's
- * and Troupe's speakers agree. Removing a node other than the leader does not move the address.
+ * Ranks the nodes that can announce an address. The first one is the leader. Without `precedence`, the order is the same as in
+ * MetalLB, so MetalLB's and Troupe's speakers elect the same node. Removing a node other than the leader does not move the
+ * address.
  */
 export function rankCandidates(
   nodes: Iterable<string>,
@@ -63,7 +68,10 @@ export function toRankedCandidate(
   return ranked
 }
 
-/** Orders by local endpoints, then by the newest claim, the place in the spread, the highest score and the lowest digest. */
+/**
+ * Sorts election candidates, best first. The criteria are, in order: local endpoints, the newest claim under the policy `sticky`,
+ * the position under the policy `spread`, the highest preference score, and the lowest hash.
+ */
 export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||

@@ -9,8 +9,10 @@ export interface NodeEligibility {
 }
 
 /**
- * Selects the candidates of an election. MetalLB's speakers ignore drains: if a drained node ranks first, they announce
- * nothing. Then only speakers that support drains are candidates. If there is none, the drained node keeps the address.
+ * Selects the nodes that can win a layer 2 election.
+ *
+ * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not announce. In that
+ * case, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
  */
 export function selectCandidates(
   checked: readonly NodeEligibility[],
@@ -43,6 +45,9 @@ export function selectCandidates(
   }
 }
 
-/** Returns true for exclusions that MetalLB's speakers ignore. They do notice a shutdown, through gossip. */
+/**
+ * Returns true if MetalLB's speakers would still elect a node that Troupe excludes for this reason. A speaker shutdown is not
+ * such a reason, because MetalLB notices it through gossip.
+ */
 const isIgnoredByMetallb = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

@@ -20,13 +20,18 @@ export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service
 /** Returns false for an endpoint that serves only while it terminates, and for one that does not serve. */
 export const isEndpointReady = (endpoint: Endpoint): boolean => endpoint.ready !== false
 
-/** The endpoints per node of those Services in an election that have `externalTrafficPolicy: Local`. */
+/** Counts which nodes have endpoints for the Services in an election that have `externalTrafficPolicy: Local`. */
 export interface LocalEndpoints {
-  /** The number of Services with that policy. */
+  /** The number of Services in the election that have `externalTrafficPolicy: Local`. */
   readonly services: number
-  /** By node, the number of Services with a serving endpoint there, and with a ready one. Omits nodes without any. */
+  /**
+   * For each node, the number of Services that have a serving endpoint on it, and the number that have a ready one. Nodes without
+   * a serving endpoint are omitted.
+   */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
-  /** True if all Services of the election have that policy, so that a node without an endpoint is not a candidate. */
+  /**
+   * True if all Services in the election have `externalTrafficPolicy: Local`. A node without an endpoint is then not a candidate.
+   */
   readonly isRequired: boolean
 }
 

@@ -19,38 +19,43 @@ import type { ServiceDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
 export interface FailoverRank {
-  /** The addresses of the Service. The election hashes the first one. */
+  /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
-  /** The speakers that rank before this node, best first. Nodes without a speaker are left out. */
+  /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /** Set if this node is not a standby, because more than `maxLiveSpeakersAhead` live speakers rank before it. `ahead` is truncated. */
+  /**
+   * Set if more than `maxLiveSpeakersAhead` live speakers rank before this node. This node is then not a fail-over standby, and
+   * `ahead` is incomplete.
+   */
   readonly isDistant?: true
   /**
-   * The interfaces of each node in `ahead` that is restricted to some interfaces. Absent if no such node is
-   * restricted.
+   * By node in `ahead`, the interfaces on which that node announces. Nodes that use all interfaces are omitted. Absent if empty.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Further nodes that rank before this one for a speaker that has not yet learned of this node's `sticky` claim, or of
-   * their drain. Absent if there are none.
+   * Additional nodes that would rank before this node for a speaker with outdated gossip, which does not know yet that this node
+   * has claimed the address (policy `sticky`) or that those nodes are drained. Absent if there are none.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * Details for the election policy `sticky`, if it applies. `isDefaultLeader` is true if this node would also be
-   * elected without any claim.
+   * Set if the election policy `sticky` applies, which keeps an address on the node that claimed it. `isDefaultLeader` is true if
+   * this node would be elected even if no node had claimed the address.
    */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
-/** A node is a standby for an address if at most this many living speakers rank before it. */
+/** The maximum number of live speakers that may rank before a node, for that node to be a fail-over standby for an address. */
 export const maxLiveSpeakersAhead = 4
-/** Limits the dead speakers in `ahead`. They are listed because a speaker behind a gossip partition may still announce. */
+/**
+ * The maximum number of dead speakers in `FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from
+ * gossip may still announce.
+ */
 export const maxDeadSpeakersAhead = 16
 
 /**
- * Ranks this node as if all speakers were alive. Fast fail-over uses this order before gossip detects a failure.
- * Returns undefined if this node is not a candidate.
+ * Computes this node's rank in the election as if all speakers were alive. Fast fail-over uses the rank to choose the node that
+ * takes over before gossip has detected a failure. Returns undefined if this node is not a candidate.
  */
 export function computeFailoverRank(
   service: ServiceFacts,
@@ -81,13 +86,13 @@ export function computeFailoverRank(
   const getScore = (node: string) => computePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionPrecedence, among = eligible): readonly string[] =>
     rankCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
-  // If no speaker is dead, the election has ranked the same nodes already.
+  // If no eligible speaker is dead, reuse the election's ranking, which covers the same nodes.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
   const order = canReuseElection ? elected : rank(precedence)
   const inElection = listAhead(order, me, speakers)
-  // A member behind a partition has not seen this node's `sticky` claim. Use an order that both sides can compute:
-  // without the claim, and with only the first node of `spread`.
+  // A speaker that is cut off from gossip does not know that this node has claimed the address (policy `sticky`). So also rank
+  // the nodes as that speaker would: without this node's claim, and with only the first choice of the policy `spread`.
   const withoutOwnClaim: ElectionPrecedence = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),

@@ -11,12 +11,12 @@ export type Layer2Reason =
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
   | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ExclusionReason }
-  /** The drained node keeps the address, because the other candidates do not support drains. */
+  /** The drained `node` keeps announcing the address, because the speakers on the nodes in `for` do not support drains. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
-  /** `services` share an address with this Service and take part in its election. At most five are named. */
+  /** The Service shares an address with the other `services`, so one election covers them all. At most five are listed. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
-  /** No candidate can serve all Services on the address, and the leader cannot serve this one. */
+  /** No candidate has local endpoints for all Services that share the address, and the elected node has none for this Service. */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
@@ -35,7 +35,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
     case "no-advertisement-covers-node":
       return `the nodeSelectors of L2Advertisement ${reason.advertisements.join(", ")} do not match this node`
     case "members-unknown":
-      return "gossip has not listed the live speakers yet"
+      return "gossip has not reported yet which speakers are alive"
     case "candidate-excluded":
       return `${reason.node} is not a candidate: ${describeExclusion(reason.reason)}`
     case "drain-waits":

@@ -29,7 +29,7 @@ import {
 import { resolvePolicies, listPolicyReasons, getElectionPrecedence } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
-/** The interfaces on which this node answers for a Service, or MetalLB's reason for withholding it. */
+/** This node's layer 2 decision for a Service: the interfaces to answer ARP and NDP on, or the reason why it does not answer. */
 export type Layer2Decision =
   | {
       readonly kind: "announce"
@@ -38,7 +38,7 @@ export type Layer2Decision =
       readonly interfacesMissing: boolean
     }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
-  /** Gossip has not listed the live speakers yet. The previous decision stays active. */
+  /** Gossip has not reported which speakers are alive yet, so no election is possible. The previous decision stays in effect. */
   | { readonly kind: "undecided" }
 
 /**
@@ -124,8 +124,8 @@ export const findLayer2Leader = ({ reasons }: Verdict<Layer2Decision, Layer2Reas
   reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
- * Returns the leader to which this node can hand over. Returns undefined if no other node leads, or if this node cannot
- * serve in the meantime.
+ * Returns the newly elected node to which this node hands the address over. Returns undefined if no other node is elected, or if
+ * this node cannot keep answering ARP and NDP until the takeover.
  */
 export function findSuccessor(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
   const leader = findLayer2Leader(verdict)

@@ -7,12 +7,15 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { ElectionPrecedence } from "./election.ts"
 import type { SpreadAssignment } from "./spread.ts"
 
-/** The inputs of election policies. They come from gossip, so they are the same for all members. */
+/** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
 export type ElectionFacts =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /** The `sticky` claims by `hashAddress`: for each claiming node, the epoch of its claim. */
+      /**
+       * The claims under the election policy `sticky`: by address hash (`hashAddress`) and node, the sequence number of the
+       * claim.
+       */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadAssignment
     }
@@ -29,12 +32,12 @@ export interface NodeSubnets {
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
-/** The effect of an election policy on one election. */
+/** Explains how an election policy, such as `sticky` or `spread`, affected one election, or why it did not apply. */
 export type PolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
-  /** The policy does not apply, because some of the advertisements that select the Service do not ask for it. */
+  /** The election policy does not apply, because the listed L2Advertisements select the Service but do not set the policy. */
   | {
       readonly rule: "policy-not-shared"
       readonly policy: ElectionPolicy
@@ -43,12 +46,12 @@ export type PolicyReason =
   | { readonly rule: "kept"; readonly ip: Ip; readonly node: string; readonly epoch: number }
   | { readonly rule: "spread"; readonly ip: Ip; readonly node: string; readonly has: number; readonly of: number }
 
-/** The reason why `subnet-aware` excludes a node. */
+/** The reason why the election policy `subnet-aware` excludes a node from announcing an address. */
 export type SubnetMismatch =
   | { readonly kind: "not-in-subnet"; readonly ip: Ip; readonly interfaces: "all" | readonly string[] }
   | { readonly kind: "subnets-unknown" }
 
-/** The policies that apply to one Service. */
+/** The election policies that apply to one Service, with the gossip data that they need. */
 export interface ActivePolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
@@ -56,8 +59,8 @@ export interface ActivePolicies {
 }
 
 /**
- * Resolves the policies of a Service. `sticky` and `spread` apply only if all its advertisements set them. `policies`
- * is undefined for MetalLB's election.
+ * Determines the election policies that apply to a Service. `sticky` and `spread` apply only if all of its L2Advertisements set
+ * them. `policies` is undefined if MetalLB's default election applies.
  */
 export function resolvePolicies(
   advertisements: readonly L2Advertisement[],
@@ -80,7 +83,7 @@ export function resolvePolicies(
   return { policies: { isSticky: isSetByAll("sticky"), isSpread: isSetByAll("spread"), facts }, reasons }
 }
 
-/** Returns the claims and the `spread` order that apply to an address. */
+/** Returns the nodes that the election policies prefer for an address: the claims under `sticky` and the order under `spread`. */
 export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
   if (policies === undefined) return {}
   const { facts } = policies
@@ -89,7 +92,9 @@ export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefin
   return omitUndefined({ claims, spread })
 }
 
-/** Returns the policy that determined the leader, if any. */
+/**
+ * Returns a reason that names the election policy (`sticky` or `spread`) that chose the leader. The list is empty if none did.
+ */
 export function listPolicyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
@@ -113,7 +118,7 @@ export function findSubnetMismatch(
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
   if (subnets === undefined) return { kind: "subnets-unknown" }
-  // The node's list of subnets is truncated. Keep it as a candidate, or the address might have none.
+  // The node published only some of its subnets. Keep the node as a candidate, because an omitted one may contain the address.
   if (subnets.isTruncated) return undefined
   const tags = interfaces === "all" ? undefined : new Set(interfaces.map(hashInterfaceName))
   const outside = ips.find(
@@ -122,7 +127,7 @@ export function findSubnetMismatch(
   return outside === undefined ? undefined : { kind: "not-in-subnet", ip: outside, interfaces }
 }
 
-/** Builds the election facts from the metadata of all members. */
+/** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
 export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread: SpreadAssignment): ElectionFacts {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
@@ -148,10 +153,10 @@ const rules: readonly string[] = [
   "kept",
   "spread",
 ] satisfies readonly PolicyReason["rule"][]
-/** Returns true if a layer 2 reason is about an election policy. */
+/** Returns true if a reason for a layer 2 decision concerns an election policy, such as `sticky` or `spread`. */
 export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
 
-/** Formats the effect of a policy on an election. */
+/** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
 export function describePolicy(reason: PolicyReason): string {
   switch (reason.rule) {
     case "policies-off":

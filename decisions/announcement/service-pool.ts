@@ -5,7 +5,10 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
 export interface ServicePool extends Pool {
-  /** The only address that is announced in layer 2. It is set if just one of the Service's two pools uses layer 2. */
+  /**
+   * The one address to announce by layer 2. It is set if the Service has addresses from two pools, and only one pool uses layer
+   * 2.
+   */
   readonly layer2Ips?: readonly [Ip]
 }
 
@@ -35,7 +38,7 @@ export function findServicePool(
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)
-  // One node announces both addresses, so both pools must allow it.
+  // One node announces both the IPv4 and the IPv6 address, so an L2Advertisement of each pool must select that node.
   const isAllowed = (node: string) =>
     layer2.every(({ advertisements }) => advertisements.some(({ nodes }) => nodes.has(node)))
   const byName = new Map(

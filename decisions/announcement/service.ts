@@ -98,7 +98,7 @@ function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
-/** Formats a reason that applies to both protocols. */
+/** Describes a reason for an announcement decision that applies to both BGP and layer 2. */
 export function describeServiceReason(reason: ServiceReason): string {
   switch (reason.rule) {
     case "deleted":

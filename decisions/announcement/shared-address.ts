@@ -14,10 +14,10 @@ export interface ServiceWithEndpoints {
 const maxNamedServices = 5
 
 /**
- * Combines Services that share addresses, so that one node answers for each address. MetalLB elects per Service, and two
- * nodes answer if the Services have different candidates.
+ * Combines Services that share addresses into one election, so that one node answers for each address. MetalLB holds one election
+ * per Service, so two nodes can answer if the Services have different candidates.
  *
- * Returns undefined if separate elections agree anyway, or if a MetalLB speaker is a gossip member.
+ * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
 export function buildSharedAddress(
   group: readonly ServiceWithEndpoints[],
@@ -44,7 +44,7 @@ export function buildSharedAddress(
   }
 }
 
-/** Returns the Services that have one of `ips`, and those that share a further address with one of them. */
+/** Returns the Services that have one of `ips`, and all Services that share an address with them, directly or indirectly. */
 export function findSharingServices(
   ips: readonly Ip[],
   getServices: (ip: Ip) => readonly ServiceKey[],

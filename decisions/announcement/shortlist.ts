@@ -15,17 +15,20 @@ import { resolveServiceAddresses } from "./service.ts"
 import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
 
 /**
- * The few nodes of a large cluster that decide an election. An election among them has the same leader and the same
- * standbys as one among all nodes, so a speaker keeps only them, and ignores changes of nodes that rank behind them.
+ * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
+ * as one among all nodes, so the speaker can ignore changes to lower-ranked nodes.
  */
 export interface ElectionShortlist {
-  /** The names of the shortlisted nodes, sorted. They include this node. */
+  /** The sorted names of the nodes that the election must consider. This speaker's own node is among them. */
   readonly nodes: readonly string[]
-  /** The lowest-ranked candidate on the list. Absent if all candidates are listed. */
+  /**
+   * The lowest-ranked candidate on the shortlist, which another node must outrank to be added. Absent if all candidates are
+   * listed.
+   */
   readonly cutoff?: RankedCandidate
 }
 
-/** The inputs of one Service's election. */
+/** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
 export interface ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
@@ -33,12 +36,12 @@ export interface ElectionInput {
   readonly shared?: SharedAddress | undefined
 }
 
-/** A cluster with at most this many nodes uses no shortlist, so the reasons of a decision name every node. */
+/** In a cluster of up to this many nodes, elections consider all nodes, so that their explanations mention every node. */
 const maxUnabridgedNodes = 8
 
 /**
- * Returns the shortlist for a Service, at the cost of one hash per speaker. Returns undefined if all nodes have to be
- * considered: in a small cluster, and during a drain with MetalLB speakers (see `electorate.ts`).
+ * Returns the few best-ranked nodes that can affect a Service's election. This costs one hash per speaker. Returns undefined if
+ * all nodes must be considered: in a small cluster, and while a node is drained and MetalLB speakers are running.
  */
 export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
@@ -65,7 +68,7 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
-/** Returns true if `node`, which has changed and is not on the shortlist, belongs on it now. `input` has the new view. */
+/** Returns true if a changed node must be added to the election's shortlist of best-ranked nodes. `input` has the new state. */
 export function entersShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
@@ -87,7 +90,7 @@ function buildContext({ service, endpoints, view, shared }: ElectionInput): Elec
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-/** Ranks a node without `sticky` and `spread`. The nodes that those policies prefer are listed in any case. */
+/** Computes a node's sort key without the policies `sticky` and `spread`. The nodes that they prefer are always shortlisted. */
 const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
   toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 

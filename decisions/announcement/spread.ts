@@ -1,24 +1,27 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { computeElectionDigest } from "./election.ts"
 
-/** One address with the policy `spread`. */
+/** An address that uses the election policy `spread`, with the nodes that can announce it. */
 export interface SpreadPolicyAddress {
   readonly ip: Ip
-  /** The nodes that the configuration allows, alive or not, sorted by name. */
+  /** The nodes that the configuration allows to announce the address, including dead ones, sorted by name. */
   readonly allowed: readonly string[]
-  /** The nodes that are candidates now. */
+  /** The nodes that can announce the address at present. */
   readonly candidates: readonly string[]
 }
 
-/** The distribution of the addresses with the policy `spread`. */
+/** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface SpreadAssignment {
-  /** The preferred nodes of each address: its leader when all nodes are up, its current leader, and the successor. */
+  /**
+   * The preferred nodes of each address, in order: its node when all nodes are up, its current node, and the node to fail over
+   * to.
+   */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
-  /** How many of the addresses each node has now. */
+  /** By node, the number of addresses that the policy `spread` currently assigns to it. */
   readonly shares: ReadonlyMap<string, number>
 }
 
-/** The distribution if no address has the policy `spread`. */
+/** The assignment of addresses to nodes when no address uses the election policy `spread`. */
 export const emptySpreadAssignment: SpreadAssignment = { orders: new Map(), shares: new Map() }
 
 type Loads = Map<string, number>
@@ -62,7 +65,10 @@ export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): Sp
   return { orders: new Map(orders), shares: loads }
 }
 
-/** Places each address on one of its nodes, and updates `loads` and `into`. Addresses with more nodes are placed first. */
+/**
+ * Chooses a node for each address, stores it in `into`, and increments that node's address count in `loads`. Addresses with more
+ * eligible nodes are placed first.
+ */
 function layOut(
   entries: readonly SpreadPolicyAddress[],
   getNodes: (entry: SpreadPolicyAddress) => readonly string[],
@@ -78,8 +84,8 @@ function layOut(
 }
 
 /**
- * Places addresses that have the same nodes, so that the loads become even. Pairs of node and address are tried in the
- * order of their election hash, so a small change moves few addresses.
+ * Distributes addresses that have the same eligible nodes, so that the nodes' address counts become even. Pairs of node and
+ * address are tried in the order of their election hash, so that a small change in the input moves few addresses.
  */
 function placeEvenly(
   entries: readonly SpreadPolicyAddress[],
@@ -101,7 +107,10 @@ function placeEvenly(
   }
 }
 
-/** Computes the even load after adding `more` addresses: at least `full` on each node, and one more on `extra` nodes. */
+/**
+ * Computes the most even distribution after `more` addresses are added to nodes that have `loads` addresses. Each node then has
+ * at least `full` addresses, and `extra` nodes at that level get one more.
+ */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)
   let full = sorted[0] ?? 0
@@ -126,7 +135,7 @@ function addLoad(loads: Loads, node: string): void {
 const distances = new Map<string, number>()
 const maxDistances = 200_000
 
-/** Returns the first 48 bits of the election hash, which fit a number exactly. */
+/** Returns the first 48 bits of the election hash of a node and an address. A JavaScript number holds 48 bits exactly. */
 function getDistance(node: string, ip: Ip): number {
   const pair = `${node}#${ip}`
   const known = distances.get(pair)

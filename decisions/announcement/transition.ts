@@ -23,7 +23,10 @@ interface Layer2Announcement {
 /** The protocol by which an address is announced, spelled as in MetalLB's logs and metrics. */
 export type AnnouncementProtocol = "bgp" | "layer2"
 
-/** Returns the addresses announced by a protocol, or undefined if there are none. With two pools it can be one of two. */
+/**
+ * Returns the addresses that a protocol announces, or undefined if it announces none. If the Service's two addresses come from
+ * different pools, a protocol may announce only one of them.
+ */
 export function listAnnouncedAddresses(
   announcement: Announcement | undefined,
   protocol: AnnouncementProtocol,
@@ -33,7 +36,7 @@ export function listAnnouncedAddresses(
   return bgp && ips?.filter((ip) => bgp.routes.some(({ prefix }) => prefix.includes(":") === ip.includes(":")))
 }
 
-/** A change of an announcement that is logged or recorded as an Event. */
+/** A change in this node's announcement of a Service, which the speaker logs or reports as a Kubernetes Event. */
 export type AnnouncementStep =
   | {
       readonly kind: "announced"
@@ -41,7 +44,7 @@ export type AnnouncementStep =
       readonly announcement: Announcement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
-  /** The last protocol was withdrawn. There is no step while the other one still announces. */
+  /** The Service is no longer announced at all. This is not emitted while either BGP or layer 2 still announces it. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol
@@ -56,8 +59,8 @@ interface Transition {
 }
 
 /**
- * Applies a decision to the previous announcement, BGP first. Unlike in MetalLB, an unchanged announcement produces no
- * step.
+ * Applies an announcement decision to the previous announcement, BGP first. Returns the new announcement and the changes to
+ * report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
 export function applyDecision(before: Announcement | undefined, decision: ServiceDecision): Transition {
   switch (decision.kind) {

@@ -10,18 +10,15 @@ import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist
 
 /** The differences between two `ClusterView`s that can affect a decision. */
 export interface ViewChange {
-  /** Other nodes that changed. */
+  /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
-  /** The changed nodes that may rank higher than before. */
+  /** The changed nodes that may rank higher in elections than before. */
   readonly promoted: readonly string[]
-  /** The `hashAddress` of each address whose `sticky` claims or `spread` order changed. */
+  /** The hashes (`hashAddress`) of the addresses whose preferred nodes changed under the election policy `sticky` or `spread`. */
   readonly addressTags: ReadonlySet<number>
 }
 
-/**
- * The maximum number of changed nodes that are handled one by one. With more, all Services are decided again, because
- * most of them would be affected anyway.
- */
+/** If more nodes than this change at once, all announcement decisions are recomputed, because most are affected anyway. */
 const maxChangedNodes = 64
 
 /**
@@ -39,7 +36,8 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Whether a node without a link is a candidate depends on all other nodes.
+    // Decide all Services again if this node or many nodes changed, or if any link is down. Whether a node with a down link is a
+    // candidate depends on all other nodes.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }
@@ -47,7 +45,10 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
   return nodes.length === 0 && addressTags.size === 0 ? undefined : { nodes, promoted, addressTags }
 }
 
-/** Returns true if a Service has to be decided again. `ips` and `shortlist` are from its last decision; `input` has the new view. */
+/**
+ * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist` come from the
+ * Service's last decision, and `input` has the new state.
+ */
 export function isAffectedByViewChange(
   { nodes, promoted, addressTags }: ViewChange,
   { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
@@ -57,7 +58,7 @@ export function isAffectedByViewChange(
   if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
-  // BGP holds no election, but it reads the nodes that have endpoints.
+  // With `externalTrafficPolicy: Local`, the BGP decision also depends on the state of the other nodes that have endpoints.
   if (
     service !== undefined &&
     hasLocalTrafficPolicy(service) &&
@@ -73,7 +74,7 @@ const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): 
   ...(typeof speakers === "string" ? [] : speakers),
 ]
 
-/** Returns the view without the facts about individual nodes and addresses. */
+/** Returns the cluster-wide part of a `ClusterView`, without the data about individual nodes and addresses. */
 const getClusterWideFacts = (view: ClusterView) => ({
   ...view,
   nodes: undefined,
@@ -90,7 +91,7 @@ const getClusterWideFacts = (view: ClusterView) => ({
   })),
 })
 
-/** Returns a function that collects all inputs of decisions about one node. */
+/** Returns a function that collects everything about one node that announcement decisions depend on. */
 function createNodeReader(view: ClusterView) {
   const { nodes, speakers, nodesWithoutPeer, election, snapshot } = view
   const { layer2, bgp } = listAdvertisements(snapshot)

@@ -86,7 +86,7 @@ function explainUnwrittenStatus(
     reason: "the controller has not assigned an address yet",
     measured,
     evidence: [
-      "Assignment normally takes less than a second. The controller may hang, lack permissions or not be the leader.",
+      "Assignment normally takes less than a second. The controller may be stuck, lack permissions, or not be the leader.",
     ],
     fix: [
       {
@@ -158,7 +158,7 @@ function explainReason(
       return last.refusal.kind === "none-available"
         ? explainNoPool(input, reasons)
         : explainRefusal(input, last.refusal)
-    // These reasons are never the last one of a failed allocation.
+    // A failed allocation never ends with one of these reasons, so they need no explanation.
     case "not-a-load-balancer":
     case "family-changed":
     case "kept":
@@ -208,7 +208,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
         reason: `pool ${refusal.pool} is reserved for other ${refusal.reasons === "namespace" ? "namespaces" : "Services"}`,
         fix: [
           {
-            text: "Request another pool, or extend serviceAllocation",
+            text: "Request another pool, or allow this Service in the pool's serviceAllocation",
             run: `kubectl -n ${installNamespace} edit ipaddresspool ${refusal.pool}`,
           },
         ],
@@ -307,7 +307,7 @@ function explainExhaustedPools(
         ? "it requires IPv4 and IPv6 from one pool, and no available pool has both"
         : `it requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
     fix: [
-      { text: "Add a range of the missing family", run },
+      { text: "Add an address range of the missing IP family to the pool", run },
       { text: "Or change ipFamilyPolicy and ipFamilies of the Service" },
     ],
   }
@@ -337,7 +337,7 @@ function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason
     reason: "all pools are reserved for other namespaces or Services",
     fix: [
       {
-        text: "Add a pool for this Service, or extend serviceAllocation",
+        text: "Add a pool for this Service, or allow it in the serviceAllocation of an existing pool",
         run: `kubectl -n ${installNamespace} edit ipaddresspools`,
       },
     ],

@@ -44,7 +44,7 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
         ? []
         : [`In the nodes' neighbor tables, ${mac} also has the address ${formatList(addresses)}.`],
     candidates: [
-      { text: "The host has the address, statically or from a DHCP range that overlaps the pool" },
+      { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
       { text: "The host is a router with proxy ARP, or another load balancer" },
     ],
     fix: [{ text: "Remove the address from that host or from the pool" }],

@@ -35,10 +35,13 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
     })
     if (observation.omitted > 0)
       return [
-        buildUnknownCheck({ node }, `${pluralize(observation.omitted, "endpoint port")} exceeded the probe limit`),
+        buildUnknownCheck(
+          { node },
+          `${pluralize(observation.omitted, "endpoint port")} went untested because the Service has too many endpoints`,
+        ),
         ...checks,
       ]
-    // Terminating endpoints may still serve. The ingress checks show whether they do.
+    // Having no ready endpoint is not a failure here, because terminating ones may still serve. `checkIngress` tests that.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }
@@ -115,7 +118,7 @@ function explainEndpointFailure(
     certainty: "probable",
     reason: `${formatList(names)} ${selectSingularOrPlural(names, "does", "do")} not answer on port ${port}`,
     candidates: [
-      { text: "The Pod hangs or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
+      { text: "The Pod is unresponsive or no longer exists", run: `kubectl -n ${namespace} describe pod ${pod}` },
       policy,
       podNetwork,
       nodeDown,

@@ -70,7 +70,7 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
     const untestable = "traffic to each node (no second node on its segment)"
     if (probers.length === 0)
-      return [buildUntestableCheck(subject, untestable, `no other node can probe ${node} directly`)]
+      return [buildUntestableCheck(subject, untestable, `no other node is on the same segment as ${node} to probe it`)]
     return probers.flatMap((from) => {
       const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
       if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
@@ -118,7 +118,11 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   if (protocol === "UDP")
     return buildUntestableCheck(subject, name, `${name} returned no ICMP error, so it is open or filtered`)
   if (probes.length > 0) return buildPassedCheck(subject, `${name} accepts connections ${place}`)
-  return buildUntestableCheck(subject, `connections ${place}`, `${path.name} routed each probe back to its sender`)
+  return buildUntestableCheck(
+    subject,
+    `connections ${place}`,
+    `${path.name} routed every probe back to the node that sent it, and a node cannot test itself`,
+  )
 }
 
 function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): DiagnosisFinding {
@@ -176,7 +180,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       candidates: [
         { text: `${path.name} has no route to the nodes, or prefers another route. Check its routing table` },
         {
-          text: `A firewall on ${path.name} blocks the packets. It may block only the probes, which enter and leave on the same interface`,
+          text: `A firewall on ${path.name} blocks the packets. Clients may be unaffected, because only the probes enter and leave the router on the same interface`,
         },
         firewall,
       ],
@@ -225,7 +229,7 @@ function findSegmentProblem(
     reason: `pool ${input.pool?.name ?? ""} is announced by layer 2 but is outside all subnets of the nodes`,
     candidates: [
       {
-        text: `If the segment does carry this subnet, a firewall or kube-proxy on ${node} drops the traffic`,
+        text: `If the pool's subnet exists on the nodes' segment, a firewall or kube-proxy on ${node} drops the traffic`,
         run: "nft list ruleset; iptables-save -c",
       },
     ],

@@ -60,7 +60,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
       reason: `${name} on ${node} is a port of ${master}, and speakers do not answer on member ports`,
       fix: [
         {
-          text: `Name ${master} instead of ${name} in spec.interfaces`,
+          text: `Replace ${name} with ${master} in spec.interfaces of the L2Advertisement`,
           run: `kubectl -n ${input.installNamespace} edit l2advertisements`,
         },
       ],
@@ -75,7 +75,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
   return {
     cause: "interface-unusable",
     reason: `${name} on ${node} ${problem}`,
-    fix: [{ text: "Change that setting, or announce the pool on another interface or by BGP" }],
+    fix: [{ text: "Correct the interface's configuration, or announce the pool on another interface or by BGP" }],
     commands,
   }
 }

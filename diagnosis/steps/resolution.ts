@@ -65,11 +65,12 @@ function checkLayer2(
           )
     return [check, ...subnetChecks]
   }
-  // A subnet identifies its segment. Without one, interfaces of the same name are taken to be on the same segment.
+  // Group the attempts by segment. If the address's subnet is unknown, assume that interfaces of the same name share a segment.
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // If some node gets replies, ignore nodes that cannot reach the announcing node at all: their own link is at fault.
+    // If any probing node gets replies, ignore those that cannot even resolve the announcing node's own address. The fault is in
+    // their own link.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -89,8 +90,8 @@ function checkLayer2(
 }
 
 /**
- * Checks an address outside the nodes' subnets. It works only if its subnet exists on the segment, which a client's ARP
- * or NDP request proves.
+ * Checks a layer 2 address that is outside the nodes' subnets. Such an address works only if other hosts on the segment use its
+ * subnet. A recent ARP or NDP request from a client proves that.
  */
 function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
   const { layer2, bgp } = input.announced
@@ -104,12 +105,15 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   )
   return [
     isIntended
-      ? buildUntestableCheck({ address }, "the subnet of the segment", message)
+      ? buildUntestableCheck({ address }, "whether the pool's subnet exists on the nodes' segment", message)
       : buildUnknownCheck({ address }, message),
   ]
 }
 
-/** Checks an address that only BGP announces. Hosts in its subnet resolve it directly, and never use the BGP route. */
+/**
+ * Checks that an address that only BGP announces is not in the nodes' subnet. Clients in that subnet would use ARP or NDP instead
+ * of the BGP route, and get no answer.
+ */
 function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
@@ -136,16 +140,18 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
         evidence: [`Clients in ${subnet} resolve the address by ${protocol} and do not use the router.`],
         fix: [
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
-          { text: "If all clients are behind the router, name one with --from" },
+          { text: "If all clients are behind the router, pass a client's address with --from" },
         ],
-        // An L2Advertisement may exist and have no effect.
+        // If the pool has an L2Advertisement, report instead why it does not take effect.
         ...(input.pool?.l2Advertisements.length ? explainNoLayer2(input, [...input.announced.verdicts.values()]) : {}),
       },
     ),
   ]
 }
 
-/** Reads the condition that speakers set when a standby node gets no ARP or NDP replies. Used when nothing was probed. */
+/**
+ * Fails if the Service's `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run.
+ */
 export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceCheck[] {
   const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node

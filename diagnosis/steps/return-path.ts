@@ -101,15 +101,17 @@ function checkClient(
       effect,
       reason: `${node} has no route back to the client`,
       measured: `${node} has no route to ${address}${origin}`,
-      fix: [{ text: `Add a route or a default route on ${node}`, run: `ip route add ${address} via ROUTER` }],
+      fix: [
+        { text: `On ${node}, add a route to the client or a default route`, run: `ip route add ${address} via ROUTER` },
+      ],
       commands: [{ text: `On ${node}`, run: `ip route get ${address}` }],
     },
   )
 }
 
 /**
- * Checks the return path of clients behind a router, if the user named no client. A network that the reverse path
- * filter rejects matters only if the kernel has dropped packets.
+ * Checks the return path to clients behind a router, if the user named no client. A source prefix that `rp_filter` would reject
+ * is reported only if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
   input: DiagnosisInput,
@@ -129,7 +131,7 @@ function checkRoutedClients(
     return [
       buildUnknownCheck(
         { node },
-        `${finding.reason} from ${route.prefix}. Name a client with --from to test that client`,
+        `${finding.reason} from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),
     ]
   const effect = `probably does not answer some clients at ${formatList(listServiceAddresses(input))}`
@@ -150,10 +152,12 @@ function explainReversePathFilter(
     measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.returnInterface}`,
     fix: [
       {
-        text: "Route the replies through the same interface, on each node",
+        text: "On each node, route replies through the interface on which the requests arrive",
         run: `ip route replace ${prefix} via ROUTER dev ${name}`,
       },
-      { text: `Or import that route by BGP, with the annotation ${apiGroup}/import-prefixes on the BGPPeer` },
+      {
+        text: `Or import the route to the clients by BGP, with the annotation ${apiGroup}/import-prefixes on the BGPPeer`,
+      },
       { text: "Or allow asymmetric routes", run: `sysctl -w ${formatSysctlName(name, "rp_filter")}=2` },
     ],
   }

@@ -32,7 +32,8 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
   const all = listRouterProbers(plan).flatMap((from) =>
     (getObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Each family may have its own routers. If no session has the family, the probes show that the route is missing.
+  // Selects the BGP peers whose sessions carry the address's IP family. If there are none, selects all peers, so that the probes
+  // reveal the missing route.
   function selectPeers(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
     const eligible = peers.filter((peer) =>
@@ -64,7 +65,7 @@ export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly Se
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // The ingress checks fail if a probe should have been answered.
+    // Silence does not prove that the route is missing. `checkIngress` reports a failure if a probe should have been answered.
     return buildUntestableCheck({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
   })
   return [...missing, ...checks]

@@ -74,7 +74,10 @@ const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding
   "bgp-shut-down-by-router": { fix: [{ text: "Enable the neighbor on the router" }] },
   "bgp-refused-by-router": {
     candidates: [
-      { text: "The router has no neighbor with the node's source address", run: "kubectl get nodes -o wide" },
+      {
+        text: "The router has no BGP neighbor configured for the node's source address",
+        run: "kubectl get nodes -o wide",
+      },
       {
         text: "Another BGP daemon on the node, such as Calico, already has a session with the router. Check on the node",
         run: "ss -tnp dport = :179",
@@ -100,7 +103,7 @@ const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding
   },
 })
 
-/** Interprets the unsigned test connections to the peer. */
+/** Derives why a BGP session is down from the test connections to the peer, which are made without TCP MD5 or TCP-AO. */
 function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined

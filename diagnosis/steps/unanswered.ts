@@ -59,14 +59,14 @@ export function explainUnansweredRequests(
       measured,
       candidates: [
         {
-          text: `A cable or switch port is down, or the VLAN is missing on a trunk. In that case, ${leader} receives no frames from the segment`,
+          text: `A cable or switch port is down, or the VLAN is missing on a trunk. If so, a packet capture on ${leader} shows no frames from the segment`,
         },
-        { text: `A switch or firewall filters ${protocol}. In that case, other frames still arrive` },
+        { text: `A switch or firewall filters ${protocol}. If so, a packet capture still shows other traffic` },
       ],
       fix: [],
       commands: [{ text: `On ${leader}`, run: `tcpdump -eni ${attempts[0]?.interface ?? "any"}` }],
     }
-  const evidence = [`${leader} does answer ${protocol} for its own address.`]
+  const evidence = [`${leader} answers ${protocol} requests for its own node IP address, so the link to it works.`]
   if (counts === undefined) return { ...describeLosses(input, leader, address).NoReply, measured, evidence }
   return {
     ...describeLosses(input, leader, address)[
@@ -97,7 +97,7 @@ function explainWrongSegment(
     cause: "node-in-other-subnet",
     certainty: "probable",
     reason: `the elected node ${leader} has no interface in the subnet of the address`,
-    fix: [{ text: "Select only the nodes of that subnet with nodeSelectors", run }],
+    fix: [{ text: "Use nodeSelectors to select only nodes in the subnet of the address", run }],
   }
 }
 
@@ -114,11 +114,11 @@ export function explainReportedLoss(
 }
 
 const suggestCapture = (node: string, address: string): Advice => ({
-  text: `On ${node} and on another node`,
+  text: `Capture packets on ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
 
-/** The places where an exchange can fail, by the reason of the Reachable condition. */
+/** Returns the explanation of unanswered ARP or NDP requests for each reason of the Service's `Reachable` condition. */
 function describeLosses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }

@@ -17,15 +17,15 @@ import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** A reply of the announcing node counts only within this time after the request. */
+/** The maximum delay of a reply from the announcing node. A later reply is assumed to answer a request other than the probe. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
 const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly ResolutionObservation[]>>>()
 
 /**
- * Finds the hosts that answer ARP or NDP for the Service's addresses. A healthy address costs one request on each segment.
- * The probe runs once for each context, so the ingress probe reuses its result.
+ * Finds the hosts that answer ARP or NDP for the Service's addresses. If an address works, this takes one request per segment.
+ * The result is cached for each `ProbeContext`, so that `probeIngress` does not repeat the requests.
  */
 export function probeAddressResolution(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
@@ -35,7 +35,7 @@ export function probeAddressResolution(context: ProbeContext): Promise<ProbeResu
 
 async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
   const { addresses, leader } = context.subject
-  // A reply would conflict with this node's own claim (RFC 5227 §2.4).
+  // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true) return toProbeFailure("not-known", "the announcing node cannot probe itself")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
@@ -70,15 +70,15 @@ async function probeLink(
   }
   const request = async (target: Ip, to?: string) => collect(target, await resolver.request(target, to))
 
-  // The first request has a sender address, like a client's. Proxies ignore requests without one.
+  // Give the first request a sender IP address, as a client would. Hosts with proxy ARP ignore requests without one.
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findSourceAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore late replies from the announcing node. They may answer a unicast request of this node's kernel or speaker.
+  // Ignore late replies from the announcing node. They may answer another request that this node sent, and not the probe.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 
-  // No other ARP request lacks a sender address, so these replies are unambiguous.
+  // Retry without a sender IP address. This node sends no other such ARP requests, so any reply belongs to this probe.
   const second = await request(address)
   if (second.replies.length > 0) return { ...common, byBroadcast: { requestsSent: 2, replies: second.replies } }
   const nodeAddress = findLeaderAddress(link, getIpFamily(address), leader)

@@ -8,7 +8,7 @@ import type { NetworkError, Environment } from "../../../supervision/environment
 import { toProbeFailure, type ProbeContext, toProbeSuccess, roundMs } from "../context.ts"
 import type { EndpointTarget } from "../messages.ts"
 
-/** The timeout for each of two attempts. The kernel would retransmit a SYN only after a second. */
+/** The timeout for each of the two TCP connection attempts. Reconnecting is faster than the kernel's SYN retransmission (1 s). */
 const attemptTimeoutMs = 500
 
 /** Connects to each endpoint, and closes the connection at once. */

@@ -29,10 +29,13 @@ export async function probeIngress(context: ProbeContext): Promise<ProbeResult<r
   return probeThrough(nextHops, context)
 }
 
-/** Probes each port of the Service on one BGP next hop, directly. A router with ECMP would choose the node itself. */
+/**
+ * Probes each port of the Service directly on one node that announces it by BGP. A probe through a router with ECMP could reach
+ * any of the announcing nodes.
+ */
 export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
-  // Other interfaces do not carry client traffic, and may rightly drop it.
+  // Probe only through the interfaces of BGP sessions. Other interfaces carry no client traffic and may drop the probe.
   const links = sessions
     .map((session) => findRouterPath(session, context))
     .flatMap((path) => ("observation" in path ? path.observation.link : []))
@@ -44,7 +47,7 @@ export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<r
   if (path === undefined)
     return toProbeFailure(
       "not-applicable",
-      "the next hop to probe is not on a segment where this node has a BGP session",
+      "the announcing node is not in a subnet that this node uses for a BGP session",
     )
   const mac = await resolveNextHopMac(path, context)
   if (!("observation" in mac)) return mac
@@ -69,9 +72,10 @@ async function probeThrough(
 }
 
 /**
- * Probes the ports. If one is silent, sends a gratuitous ARP for the source address and probes again. The probed node may be
- * unable to resolve this node, because its ARP request can have the Service address as sender. The kernel drops such a request if
- * that address is local here too.
+ * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the source address and probes again.
+ *
+ * The retry is needed because the probed node may fail to resolve this node's MAC. Its ARP request can have the Service address
+ * as the sender, and this node's kernel drops such a request if it has that address too.
  */
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target
@@ -83,7 +87,7 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probePorts(link, target, context)
   if (!("observation" in retried)) return retried
-  // Keep the results of the first round, because ICMP errors are rate-limited and may not be repeated.
+  // Use the retry only for ports that were silent. ICMP errors are rate-limited, so the retry may not get them again.
   return toProbeSuccess(
     probed.observation.map((first, i) => (first.outcome === "silent" ? (retried.observation[i] ?? first) : first)),
   )

@@ -12,7 +12,7 @@ import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
 /**
- * The maximum number of addresses reported per interface. In IPVS mode a node has the addresses of all Services on one.
+ * The maximum number of addresses reported per interface. kube-proxy in IPVS mode puts all Service addresses on one interface.
  */
 const maxAddresses = 32
 const maxNeighbours = 1_000

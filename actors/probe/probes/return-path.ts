@@ -41,7 +41,7 @@ export async function probeReturnPath({
   const routes = host.listRoutes(maxRoutes)
   if (!routes.ok) return toProbeSystemError(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
-  // In IPVS mode a node has the addresses of all Services.
+  // Do not use this node's own addresses as example clients. With kube-proxy in IPVS mode, they include all Service addresses.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
   const arriving: IngressInterface[] = []
   for (const link of links.filter((link) => isIngressLink(link, subject)).slice(0, maxInterfaces)) {
@@ -57,7 +57,8 @@ export async function probeReturnPath({
       omittedSources: Math.max(0, sources.length - maxSources) + Number(routes.value.length >= maxRoutes),
     })
   }
-  if (arriving.length === 0) return toProbeFailure("not-applicable", "no ingress interface has an IPv4 address")
+  if (arriving.length === 0)
+    return toProbeFailure("not-applicable", "no interface that receives client traffic has an IPv4 address")
   await sleepInProbe(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
@@ -73,7 +74,7 @@ function listSourceRoutes(
   own: ReadonlySet<string>,
   checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
 ): readonly SourceRoute[] {
-  // The kernel lists the routes of a prefix by metric, so the first one must win.
+  // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])

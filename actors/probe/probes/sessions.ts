@@ -67,7 +67,10 @@ async function probePeer(
     tryPort({ source, destination: peer }, closedPort),
     findAlternateSource(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
       if (pair === undefined)
-        return toProbeFailure("not-applicable", "this node and the peer have no other addresses on their segment")
+        return toProbeFailure(
+          "not-applicable",
+          "this node has no second source address from which to test the connection to the BGP peer",
+        )
       const result = await tryPort(pair, port)
       return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
     }),

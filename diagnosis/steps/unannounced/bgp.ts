@@ -26,7 +26,7 @@ export function explainNoBgp(
       cause: "advertisements-conflict",
       reason: "two BGPAdvertisements contradict each other",
       measured: describeBgpReason(conflict),
-      fix: [{ text: "Set the same value in both BGPAdvertisements", run: edit }],
+      fix: [{ text: "Set the conflicting attribute to the same value in both BGPAdvertisements", run: edit }],
     }
   const ineligible = new Map<string, ExclusionReason>()
   for (const [node, verdict] of announced.verdicts)
@@ -54,7 +54,7 @@ function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
   if (dangling === undefined && peers.length > 0)
     return {
       cause: "no-bgp-peer",
-      reason: "no BGPPeer of the advertisement is active on an announcing node",
+      reason: "none of the BGPAdvertisement's BGPPeers is active on a node that announces the Service",
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (

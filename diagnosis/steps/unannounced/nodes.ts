@@ -60,8 +60,8 @@ export function explainIneligibleNodes(
 }
 
 /**
- * Selects the nodes whose exclusion explains the failure. With `externalTrafficPolicy: Local`, these are the nodes that
- * have an endpoint.
+ * Selects the excluded nodes that explain why the Service is not announced. With `externalTrafficPolicy: Local`, these are the
+ * nodes that have an endpoint.
  */
 function selectRelevantNodes(
   { service, endpoints }: DiagnosisInput,
