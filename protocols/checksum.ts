@@ -1,6 +1,6 @@
 /**
- * Computes the Internet checksum (RFC 1071). Every part must have an even length. `start` is the sum of further
- * pseudo-header fields.
+ * Computes the Internet checksum (RFC 1071) of `parts`, each of which must have an even length. `start` is the initial sum,
+ * used for numeric pseudo-header fields such as the protocol and the length.
  */
 export function computeInternetChecksum(start: number, ...parts: readonly Uint8Array[]): number {
   let sum = start

@@ -51,7 +51,7 @@ export interface BfdState {
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
   readonly subscribers: readonly ActorRef<BfdReport>[]
-  /** True if counters have changed since the last report. They are reported at the next tick. */
+  /** True if counters have changed since the last report. The next periodic timer tick then sends a report. */
   readonly isStale: boolean
   /** True while a `publish` message is in the mailbox. */
   readonly isPublishScheduled: boolean
@@ -166,8 +166,8 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
 }
 
 /**
- * Selects single-hop or multihop for a session. One that is Up keeps its mode, so that an address change does not
- * restart it.
+ * Selects single-hop or multihop mode for a session. A session that is Up keeps its mode, so that a change of interface
+ * addresses does not restart the session.
  */
 const resolveHopMode = (
   known: Entry | undefined,
@@ -329,13 +329,13 @@ function tick(state: BfdState, context: Self): BfdState {
   return state.isStale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
-/** Schedules one report for all changes that are already in the mailbox. */
+/** Schedules a report behind the messages that are already in the mailbox, so that one report covers all their changes. */
 function schedulePublish(state: BfdState, context: Self): BfdState {
   if (!state.isPublishScheduled) context.send(context.self, { kind: "publish" })
   return { ...state, isPublishScheduled: true }
 }
 
-/** Sends a report. All reports use the urgent lane, which keeps them in order. */
+/** Sends a report to all subscribers. Every report is sent as an urgent message, so that no report overtakes another. */
 function publish(state: BfdState, context: Self): BfdState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)

@@ -45,8 +45,9 @@ export function demultiplex<Owner>(
   envelope: BfdPacketInfo,
 ): DemuxEntry<Owner> | BfdDropReason {
   if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
-  // RFC 5880 §6.8.6 discards a packet with an unknown discriminator. But after AdminDown, FRR keeps sending Down with the old
-  // one, so a restarted passive session would never come up. Such a packet has no more effect than one with 0.
+  // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
+  // with our old discriminator, so a restarted passive session would never come up. Such packets are therefore matched by
+  // address, like packets with discriminator 0.
   const isInitial = packet.yourDiscriminator === 0 || packet.state === "down"
   const target =
     directory.byDiscriminator.get(packet.yourDiscriminator) ??
@@ -56,7 +57,10 @@ export function demultiplex<Owner>(
   return envelope.multihop && envelope.ttl < target.minimumTtl ? "ttl" : target
 }
 
-/** Returns why an Echo packet addressed to this node is dropped, or undefined if it comes from a single-hop peer. */
+/**
+ * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined if a single-hop BFD peer sent the
+ * packet.
+ */
 export function checkEcho(directory: DemuxTable<unknown>, envelope: BfdPacketInfo): BfdDropReason | undefined {
   if (envelope.ttl !== 255) return "ttl"
   return findByAddress(directory, envelope) === undefined ? "no-session" : undefined
@@ -69,7 +73,7 @@ function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: BfdPacket
       (target.local === undefined || target.local === envelope.to) &&
       matchesInterface(target, envelope),
   )
-  // The most specific session wins.
+  // If several sessions match, prefer one that is bound to an interface, a local address or both.
   const countBindings = ({ interface: device, local }: DemuxEntry<Owner>) =>
     Number(device !== undefined) + Number(local !== undefined)
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]

@@ -14,7 +14,7 @@ export interface EchoBinding {
 /** Sends Echo packets to one neighbor. It learns the neighbor's MAC address from Control packets instead of ARP. */
 export class EchoLink {
   readonly place: EchoBinding
-  /** True if the interface is gone, so that this link cannot be used any more. */
+  /** True if the network interface was deleted. This `EchoLink` then cannot send any more. */
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket
@@ -31,7 +31,7 @@ export class EchoLink {
     place: EchoBinding,
     returned: (sequence: number) => void,
   ): Result<EchoLink, string> {
-    if (getIpFamily(place.own) !== "ipv4") return err("echo mode is for IPv4 only")
+    if (getIpFamily(place.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === place.interfaceIndex)

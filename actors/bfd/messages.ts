@@ -21,8 +21,8 @@ export interface BfdSessionId {
   readonly vrf?: string
   readonly multihop: boolean
   /**
-   * If set, the session uses multihop only if the peer is not in a connected subnet. Reports give the result in
-   * `multihop`.
+   * If set, the session is single-hop if the peer is in a connected subnet, and multihop otherwise. The session's report shows
+   * the selected mode in `multihop`.
    */
   readonly multihopOffLink?: true
 }
@@ -123,7 +123,7 @@ export interface BfdCounters {
    * between two reports.
    */
   readonly pathLosses: number
-  /** The number of reports that changes of this session have caused. */
+  /** The number of immediate reports that were sent because the session's state, settings or error changed. */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -29,7 +29,7 @@ export interface ReceivedControlPacket {
   readonly interfaceIndex: number
 }
 
-/** A socket that all sessions of one kind share. */
+/** Describes a UDP socket that receives packets for all BFD sessions with the same IP family, hop mode and VRF. */
 export interface ReceiveSocketSpec {
   readonly family: Family
   readonly multihop: boolean
@@ -40,8 +40,8 @@ export interface ReceiveSocketSpec {
 type Owner = ActorRef<ReceivedControlPacket>
 
 /**
- * The sockets on BFD's ports. Each packet is decoded and matched to its session when it is read, so it passes through only that
- * session's mailbox.
+ * Owns the UDP sockets that receive BFD packets. It decodes each packet and sends it directly to the actor of the matching
+ * session.
  */
 export class BfdReceiver {
   readonly dropped: Partial<Record<BfdDropReason, number>> = {}
@@ -70,10 +70,10 @@ export class BfdReceiver {
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
   listen(needed: readonly ReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((which) => [toSocketKey(which), which]))
-    // The socket of the default VRF has to share its port if there are sockets for other VRFs.
+    // If other VRFs have sockets too, all sockets must allow port sharing, because they bind the same UDP port.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
     for (const [key, { socket, device }] of this.#sockets) {
-      // A recreated VRF has a new index, and needs a new socket.
+      // A VRF device that was deleted and created again has a new interface index, so its socket must be reopened.
       const which = byKey.get(key)
       if (which !== undefined && shared === this.#shared && device === this.#getDeviceIndex(which)) continue
       socket.close()
@@ -102,7 +102,8 @@ export class BfdReceiver {
     const at: DatagramBinding = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
       port: isEcho ? bfdPorts.echo : multihop ? bfdPorts.multihop : bfdPorts.singleHop,
-      // A looped Echo packet has crossed one hop. This also keeps two reflectors from bouncing it between them.
+      // Echo packets are sent back with TTL 254, as if a router had forwarded them. Only packets with TTL 255 are sent back, so
+      // two nodes cannot bounce a packet between them forever.
       ttl: isEcho ? 254 : 255,
       interface: vrf,
       shared: this.#shared ? true : undefined,

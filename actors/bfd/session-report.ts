@@ -55,7 +55,7 @@ export function buildBfdSessionReport({
   })
 }
 
-/** The report of a session that has no actor yet. */
+/** Builds the report of a BFD session whose actor has not started yet. */
 export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
   buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
@@ -83,10 +83,12 @@ export function describeBfdState({ state, diagnostic: code, remote, settings }: 
   }
   if (code !== bfdDiagnostics.none) return describeDiagnostic(code)
   if (remote !== undefined) return "the peer has not acknowledged our packets yet"
-  return settings.passive ? "passive: waiting for the peer's first packet" : "no packet from the peer yet"
+  return settings.passive
+    ? "the session is passive and waits for the peer's first packet"
+    : "no packet from the peer yet"
 }
 
-/** Returns true if no field has changed that requires an immediate report. */
+/** Returns true if two snapshots of a BFD session agree in all fields whose change must be reported immediately. */
 export function hasSameStatus(a: Session | undefined, b: Session | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false

@@ -154,7 +154,7 @@ function stopSession(state: BfdSessionActorState, context: Self): BfdSessionActo
   return rest
 }
 
-/** Opens the socket, then starts the state machine. If the socket cannot be opened, it is tried again. */
+/** Opens the session's sending socket and starts the BFD state machine. If the socket cannot be opened, a retry is scheduled. */
 function startSession(state: BfdSessionActorState, context: Self): BfdSessionActorState {
   const { plan, config } = state
   if (plan === undefined || state.session !== undefined) return state
@@ -181,7 +181,7 @@ function openSender(
   let reason = "no source port is free"
   for (const from of listSourcePorts(config.slot, environment.random.u32())) {
     const at: DatagramBinding = omitUndefined({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
-    // Peers send to the well-known port, so ignore packets to the source port.
+    // This socket only sends. Peers send their packets to BFD's well-known port, so anything that arrives here is ignored.
     const opened = environment.datagrams.open(at, { datagram: () => {}, error: () => {} })
     if (opened.ok) return { socket: opened.value, port: from }
     reason = opened.error.message
@@ -326,7 +326,9 @@ function onStateChanged(
   return { ...state, sinceMs, counters, lastDown: { atMs: sinceMs, diagnostic: reason } }
 }
 
-/** Reports a change of state at once. Counters wait for their timer. */
+/**
+ * Sends a report immediately if the session's state, settings or error changed. Counter changes are reported later, by a timer.
+ */
 function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState, context: Self): BfdSessionActorState {
   if (after.desired === undefined || before === after) return after
   const isSameStatus = hasSameStatus(before.session, after.session)

@@ -12,8 +12,8 @@ const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
 /**
- * Lists the UDP source ports of the session with index `slot`, beginning at a random one. `random` is uniform in 0 …
- * 2³²−1.
+ * Lists the UDP source ports that are reserved for the BFD session with index `slot`. `random`, a random 32-bit number, selects
+ * the port that comes first.
  */
 export function listSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
@@ -87,5 +87,5 @@ export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBf
 function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
   if (echoMode !== true) return undefined
   if (multihop) return "echo mode is not supported on multihop sessions (RFC 5883)"
-  return getIpFamily(peer) === "ipv6" ? "echo mode is for IPv4 only" : undefined
+  return getIpFamily(peer) === "ipv6" ? "BFD echo mode is supported only for IPv4" : undefined
 }

@@ -32,7 +32,7 @@ interface FrrState {
   readonly table: PeerTable
   /** True once this actor has had at least one peer. */
   readonly isConfigured: boolean
-  /** The configuration last sent to FRR, including routers that are being removed. */
+  /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
   readonly lastSent: FrrConfiguration
   readonly skippedPeers: ReadonlyMap<string, string>
   readonly status: FrrStatus
@@ -45,7 +45,8 @@ interface FrrState {
 
 const reportEveryMs = 100
 /**
- * How long an FRR `router bgp` without neighbors stays configured. It exceeds the delay of frr-k8s plus an FRR reload.
+ * How long an FRR `router bgp` block stays configured after its last neighbor is removed. This must be longer than frr-k8s and
+ * FRR need to apply the removal of the neighbors.
  */
 const emptyRouterLingerMs = 60_000
 const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }
@@ -85,7 +86,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       case "status":
         return updateSessions({ ...state, status: message.status }, context)
       case "paths":
-        // FRR runs BFD itself.
+        // FRR runs BFD itself, so the states of Troupe's BFD sessions are ignored.
         return state
       case "subscribe":
         return publish({ ...state, subscriber: message.subscriber, reported: undefined }, context)

@@ -12,7 +12,7 @@ import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
 
 export interface FrrConfigurationResult {
   readonly configuration: FrrConfiguration
-  /** The reason for each omitted peer, by name. */
+  /** The peers that were left out of FRR's configuration: the reason for each, by peer name. */
   readonly skippedPeers: ReadonlyMap<string, string>
 }
 
@@ -47,8 +47,9 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigu
 }
 
 /**
- * Returns the removed routers, without neighbors. FRR sends a NOTIFICATION when a neighbor is removed, but not when the
- * whole router is. A graceful restart helper would then keep the routes.
+ * Returns the `router bgp` blocks that `next` no longer has, with their neighbors removed. They stay configured for a while,
+ * because FRR sends a NOTIFICATION when a neighbor is removed, but not when the whole block is. Without a NOTIFICATION, a peer
+ * with graceful restart would keep the routes.
  */
 export const findRemovedRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
@@ -86,8 +87,8 @@ function buildNeighbour({ session, frr, routes }: DesiredPeer): FrrNeighborConfi
 }
 
 /**
- * Merges the groups of each prefix: the union of the communities, and other attributes from the first. FRR would use
- * the last LOCAL_PREF, and frr-k8s rejects two.
+ * Puts each prefix into exactly one route group. A prefix in several groups gets all their communities, and the other
+ * attributes of the first group. Given two LOCAL_PREF values, FRR would use the last one and frr-k8s would reject them.
  */
 function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   const byPrefix = new Map<string, RouteGroup>()

@@ -40,8 +40,8 @@ export function selectBfdSessions(
 }
 
 /**
- * Adds the newly discovered addresses of unnumbered peers. They stay when a BGP session goes down, so that BFD detects
- * the router's return.
+ * Adds the newly discovered link-local addresses of unnumbered peers to `known`. An address is kept when its BGP session goes
+ * down, so that BFD can detect when the router is back.
  */
 export function addRouterAddresses(
   known: RouterAddressByPeer,

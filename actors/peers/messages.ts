@@ -11,21 +11,21 @@ import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../sessio
  *                                 └── peers ──► reports
  */
 
-/** The messages of `/speaker/peers`. */
+/** The messages that the peers actor (`/speaker/peers`) accepts. That actor decides which BGP and BFD sessions run. */
 export type PeersCommand =
   | RoutesUpdate
   | ResyncRequest
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: PeeringThreadName }
   | { readonly kind: "thread-ended"; readonly thread: PeeringThreadName }
-  /** Restores the desired peers and routes from before a restart. They apply until the announcer sends an update. */
+  /** Restores the desired peers and routes from before this actor's restart. They apply until the next route update arrives. */
   | { readonly kind: "restore"; readonly saved: SavedDesiredState<PeerList, string, PrefixRoutes> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
   | BgpReport
   | BfdReport
 
-/** A thread that `/speaker` starts on demand for BGP peers. */
+/** The name of a worker thread that the speaker starts only when BGP peers need it. */
 export type PeeringThreadName = "bgp" | "bfd"
 
 /** An update of the routes that this node advertises, by prefix. */
@@ -38,7 +38,7 @@ export interface RoutesUpdate {
 export interface BgpSettings {
   /** The BGPPeers of the active configuration. */
   readonly peers: readonly Peer[]
-  /** The names of all BGPPeers, valid or not. They determine the logged reason for a removed session. */
+  /** The names of all BGPPeer objects, including invalid ones. They are used to log why a session was removed. */
   readonly configured: ReadonlySet<string>
   /** The labels of this node. */
   readonly labels: Readonly<Record<string, string>>
@@ -46,7 +46,7 @@ export interface BgpSettings {
   readonly isDrained: boolean
 }
 
-/** A message that tells `/speaker` whether the BGP and BFD threads have to run. */
+/** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
 export interface RequiredPeeringThreads {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean

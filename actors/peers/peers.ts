@@ -49,11 +49,11 @@ interface PeersState {
   readonly config: PeersConfig
   readonly running: ReadonlySet<PeeringThreadName>
   readonly advertised: DesiredStateReplica<BgpSettings, string, PrefixRoutes>
-  /** The desired state of the BGP thread. */
+  /** The desired peers and routes, which are replicated to the BGP thread. */
   readonly desired: DesiredState<PeerList, string, PrefixRoutes>
   /**
-   * The desired BFD session of each peer. Undefined before the announcer's first update; until then the BFD thread
-   * keeps its sessions.
+   * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
+   * its existing sessions.
    */
   readonly bfdSessions: BfdSessionsByPeer | undefined
   readonly routerAddresses: RouterAddressByPeer
@@ -62,13 +62,13 @@ interface PeersState {
   readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
   readonly written: SessionStates | undefined
-  /** The delay of the scheduled write. Undefined if none is scheduled. */
+  /** The delay with which the next write of the BGPSessionState objects was scheduled. Undefined if no write is scheduled. */
   readonly writeInMs: number | undefined
 }
 
 /**
- * Owns the desired BGP sessions, routes and BFD sessions. It is separate from the announcer, so that a BGP failure does
- * not delay a layer 2 fail-over.
+ * The actor that decides which BGP and BFD sessions run and which routes they advertise. It is separate from the actor that
+ * announces Services, so that a BGP failure does not delay a layer 2 fail-over.
  */
 export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   kind: "peers",
@@ -217,7 +217,10 @@ function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: 
   return state
 }
 
-/** Reports a change of FRR's error in the log and the ConfigurationState. A new error also causes an Event. */
+/**
+ * Writes a new or resolved FRR error to the log and to the ConfigurationState object. A new error also emits a Kubernetes
+ * Event.
+ */
 function reportFrrError({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
   if (problem === bgp?.problem) return
   const { api, nodeName } = config
@@ -250,7 +253,8 @@ const buildStatus = ({ bgp, bfd }: PeersState): PeersStatus =>
   })
 
 /**
- * The delay before a change to or from Established is written to the BGPSessionState. Other changes use the long delay.
+ * The delay before a session's change to or from Established is written to its BGPSessionState object. Other changes wait for
+ * `longWriteDelayMs`.
  */
 const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000

@@ -52,6 +52,6 @@ export function buildSessionStates(
   )
 }
 
-/** Reduces session states to whether they are up, for comparison. */
+/** Returns, for each peer, whether BGP is Established and the BFD status. Comparing two summaries detects important changes. */
 export const summarizeSessionStates = (sessions: SessionStates): unknown =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

@@ -6,10 +6,10 @@ import type { BgpSettings } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
 /**
- * Which component reads password Secrets.
- * - `speaker`: this speaker.
- * - `backend`: the BGP backend, which gets the Secret's name.
- * - `backend-only`: the backend, and the Secrets are not in this namespace.
+ * The component that reads the Secrets with BGP passwords.
+ * - `speaker`: This speaker reads them.
+ * - `backend`: frr-k8s reads them, and gets only a reference to each Secret.
+ * - `backend-only`: Like `backend`, but the speaker does not look them up at all (`--frrk8s-secret-passthrough`).
  */
 export type PasswordSecretReader = "speaker" | "backend" | "backend-only"
 
@@ -49,7 +49,7 @@ function buildSessionSettings(
   })
 }
 
-/** Returns the peer with its password, and without the reference to the password Secret. */
+/** Returns the peer without its reference to a password Secret. The password itself is kept. */
 function dropSecretReference(peer: Peer): Peer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr

@@ -19,8 +19,8 @@ import type { RouteGroup } from "./messages.ts"
 export interface AdjRibOut {
   readonly context: RibOutContext
   /**
-   * The key of the path attributes with which each prefix was sent. Mutated in place, because copying it for each
-   * UPDATE would dominate the cost.
+   * Maps each sent prefix to a string that identifies its path attributes. The map is mutated in place, because copying it for
+   * each UPDATE would be too slow.
    */
   readonly sent: Map<string, string>
   /** The UPDATEs that remain to be sent. Absent if there are none. */
@@ -36,9 +36,9 @@ export interface AdjRibOut {
   readonly refused: readonly RefusedRoute[]
   /** The number of desired prefixes, including refused ones. */
   readonly wanted: number
-  /** The routes that the peer will have after `pending` is sent. */
+  /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
   readonly baseline?: RibBaseline
-  /** The last `baseline` that was sent completely. The next comparison examines only the changes since then. */
+  /** The last snapshot of routes that was sent completely. The next route comparison examines only the changes since then. */
   readonly sentBaseline?: RibBaseline
 }
 

@@ -50,7 +50,7 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Restart the initial burst, because neighbors may have expired this node.
+    // Start again with the fast initial Router Advertisements, because the routers may have forgotten this node meanwhile.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
@@ -79,7 +79,7 @@ export function reconcileRouterAdvertisers<M>(
     else context.stop(ref)
   }
   for (const device of devices) {
-    // The colon avoids a clash with the name of a BGPPeer.
+    // BGPPeer names are also used as actor IDs. They cannot contain a colon, so this ID cannot clash with one.
     const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }

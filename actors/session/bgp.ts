@@ -306,8 +306,8 @@ function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down
 }
 
 /**
- * Returns true if graceful restart should keep the routes. The session need not be up: the peer may hold routes of an earlier
- * one.
+ * Returns true if the peer should keep this node's routes after a shutdown (graceful restart). This can apply while the session
+ * is down, because the peer may still have the routes of an earlier session.
  */
 const shouldRetainRoutes = ({ desired, report }: PeerEntry): boolean =>
   desired.session.gracefulRestart !== undefined &&
@@ -349,12 +349,12 @@ function scheduleReport(state: BgpState, context: BgpContext): BgpState {
 function publish(state: BgpState, context: BgpContext): BgpState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.send(subscriber, report)
-  // On a busy node the message of this timer may already wait in the mailbox, and would cause a second report.
+  // Cancel the report timer. If it has already fired and its message is still queued, it would cause a duplicate report.
   context.timers.cancel("report")
   return { ...state, lastReportMs: context.environment.clock.monotonicMs() }
 }
 
-/** Builds the report. It lists a peer from its first session report until the peer is removed. */
+/** Builds the report of all BGP sessions. It omits peers that are closing or have not reported their session yet. */
 function buildReport(state: BgpState): BgpReport {
   const sessions: SessionReport[] = []
   for (const { report, isClosing } of state.peers.values())

@@ -56,8 +56,8 @@ export function stepCollidingSession(
 }
 
 /**
- * Performs an effect of a colliding session, which never reconnects or advertises routes. Returns true if the session
- * has ended.
+ * Performs a state machine effect for the second session of a connection collision. That session never reconnects or advertises
+ * routes. Returns true if the session has ended.
  */
 function perform(
   effect: Effect,

@@ -26,13 +26,13 @@ import {
   stepCollidingSession,
 } from "./colliding-session.ts"
 
-/** Passes an event to the primary session, then resolves a connection collision if there is one. */
+/** Passes an event to the peer's BGP state machine. If the peer has two connections, then tries to resolve the collision. */
 export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>
   settleCollision(stepSession(state, event, context), context)
 
 /**
- * Handles an inbound connection. A session in Active adopts it. A connecting session runs it as a second session until
- * the collision is resolved (RFC 4271 §6.8).
+ * Handles a connection that the peer has opened. A session in the Active state uses this connection. If the session already has
+ * a connection, a second state machine may run on the new one until the collision is resolved (RFC 4271 §6.8).
  */
 export function onInboundConnection(state: PeerState, incoming: InboundConnection, context: PeerContext): PeerState {
   const { session } = state
@@ -55,9 +55,9 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
 }
 
 /**
- * Returns true if an inbound connection shows that a peer with graceful restart has lost the old one (RFC 4724 §5). Refusing it
- * would leave the peer without routes until the hold timer expires. In the first seconds of a session, a second connection is an
- * ordinary collision.
+ * Returns true if a new inbound connection means that a peer with graceful restart has restarted (RFC 4724 §5). Refusing the
+ * connection would leave the peer without routes until the hold timer expires. In the first seconds of a session, a new
+ * connection counts as an ordinary collision instead.
  */
 const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
   negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableSessionMs

@@ -17,7 +17,7 @@ import type { MessageCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
-/** One TCP connection to a peer. It decodes bytes into session events, so that the mailbox gets only small messages. */
+/** A TCP connection to a BGP peer. It decodes the received bytes into events for the BGP state machine. */
 export interface BgpConnection {
   /** Local address. Undefined until the connection is open. */
   readonly local: Ip | undefined
@@ -27,9 +27,12 @@ export interface BgpConnection {
   /** All addresses of the interface that has the local address. */
   readonly interfaceAddresses: readonly string[]
   send(message: Message): boolean
-  /** Sends an encoded message. Returns false if the socket's buffer is full, and `drained` is called later. */
+  /**
+   * Sends an encoded message. Returns false if the socket's buffer is full. The `drained` handler is called when it has space
+   * again.
+   */
   write(bytes: Uint8Array): boolean
-  /** Acknowledges one call of the handler `events`. Reading pauses if too many calls are unacknowledged. */
+  /** Confirms that one batch of received events has been processed. Reading pauses while too many batches are unconfirmed. */
   acknowledge(): void
   /** Flushes and closes the connection. Later input is ignored. */
   finish(): void
@@ -37,7 +40,9 @@ export interface BgpConnection {
 }
 
 export interface BgpConnectionHandlers {
-  /** Delivers state machine events in order. Never called while the actor handles a message. */
+  /**
+   * Receives a batch of events for the BGP state machine, in order. It is never called while the peer actor handles a message.
+   */
   events(events: readonly Event[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
@@ -45,7 +50,7 @@ export interface BgpConnectionHandlers {
   onClosed(): void
 }
 
-/** The number of unacknowledged chunks of input at which reading pauses. A chunk has at most 64 KiB. */
+/** Reading from the socket pauses when this many received chunks are waiting to be processed. A chunk has at most 64 KiB. */
 const maxPendingChunks = 4
 
 /** The time that the peer gets to read the last NOTIFICATION and to close. Then this node closes the connection. */
@@ -129,7 +134,8 @@ function createConnection(
       const events: Event[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
-        // Coalesce events that only reset the hold timer. A full table would cause thousands.
+        // Merge consecutive events that only reset the hold timer. A peer that sends a full routing table causes thousands of
+        // them.
         const onlyResetsHoldTimer =
           event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
         const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind
@@ -213,7 +219,7 @@ function createConnection(
       return getLocalAddress()
     },
     get localEnd() {
-      // Before the connection is open, the kernel returns an invalid address, and Node would cache it.
+      // Do not read the local address before the connection is open. It would be invalid, and Node.js would cache that value.
       return isConnected ? tcp.local : undefined
     },
     remoteEnd: tcp.remote,

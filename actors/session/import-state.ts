@@ -88,6 +88,6 @@ export const buildImportReport = (
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
   surplus: importing?.rib.isOverLimit ?? false,
-  // Copy the mutable counters, because reports are compared.
+  // Copy the mutable counters. Otherwise the previous report would change too, and comparing the reports would show no change.
   rejected: { ...rejected },
 })

@@ -5,7 +5,10 @@ import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, Environment } 
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundConnection {
   readonly remote: Endpoint
-  /** Hands the connection to a session. Call it once. The connection is open already, so `opened` is not called. */
+  /**
+   * Hands the connection to a BGP session. Call it only once. The `opened` handler is not called, because the connection is
+   * open.
+   */
   take(on: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */
   refuse(notification?: Notification): void

@@ -15,8 +15,8 @@ export const importRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 export const routingRulePriority = 17_900
 /**
- * The priority of the rules for additional source addresses (`sources`). They consult the main table first, without its
- * default route.
+ * The priority of the policy routing rules that send packets from the additional `sources` to the main routing table first.
+ * These rules ignore the main table's default route.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254
@@ -38,11 +38,17 @@ export interface PeerImports {
   readonly routes: readonly ReceivedRoute[]
 }
 
-/** The prefixes advertised to a peer. Replies from these addresses use the routes imported from that peer. */
+/**
+ * The input for the policy routing rules of one peer. Packets whose source address is in `prefixes`, which are advertised to
+ * the peer, use the routing table with the routes imported from that peer.
+ */
 export interface PolicyRoutingSources {
   readonly table: number
   readonly prefixes: readonly string[]
-  /** Additional source addresses that use the imported routes, if the main table has only a default route for the destination. */
+  /**
+   * Additional source prefixes. Their packets use the imported routes only if the main routing table has no more specific route
+   * than the default route.
+   */
   readonly sources?: readonly string[]
 }
 
@@ -115,7 +121,7 @@ const toHopKey = ({ gateway, interfaceIndex }: NextHop): string => `${gateway} $
 const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
-/** Returns the fewest policy rules that cover exactly these source addresses. */
+/** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
 function planRules(announced: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
   const rules = new Map<string, KernelRule>()
   let omittedRules = 0

@@ -28,7 +28,7 @@ export interface KernelRoutesEvent {
 }
 
 export type KernelRoutesMessage =
-  /** Sets the complete desired state. */
+  /** Sets all imported routes, and the source prefixes that need policy routing rules. */
   | {
       readonly kind: "desired"
       readonly imports: readonly PeerImports[]
@@ -57,7 +57,7 @@ type KernelContext = Context<KernelRoutesMessage>
 
 /** The debounce delay before routes are written to the kernel, because UPDATEs arrive in bursts. */
 const debounceMs = 20
-/** The number of kernel changes in a batch, a few milliseconds of work. Sessions run between batches. */
+/** The number of route and rule changes in one batch, which takes a few milliseconds. BGP sessions can run between batches. */
 const changesPerBatch = 512
 /**
  * The interval at which the kernel's routes are read again. When an interface goes down, the kernel removes its routes
@@ -156,7 +156,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   applyBatch(state, context)
 }
 
-/** Returns a resolver that caches each next hop. */
+/** Returns a function that asks the kernel how a next hop is reached, and caches the answer for each next hop. */
 function createResolver(routing: KernelRoutingApi): NextHopResolver {
   const known = new Map<string, ReturnType<NextHopResolver>>()
   return (nextHop, device) => {
@@ -214,7 +214,7 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/** Keeps the first error of a pass, and logs it once. Nothing is logged if no route is wanted. */
+/** Records the first error of a reconciliation. Logs it unless it was already reported or no imported routes are desired. */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error

@@ -155,7 +155,10 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
 const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<string, unknown>> =>
   omitUndefined({ address: at.address, port: at.port, vrf: at.device })
 
-/** Installs each peer's key on the socket before admitting the peer, so that no connection is accepted unsigned. */
+/**
+ * Sets the peers that may connect. Each peer's TCP MD5 or TCP-AO key is installed on the socket first, so that no unsigned
+ * connection from that peer is accepted.
+ */
 function admit(
   state: ListenerState,
   admissions: readonly ConnectionAdmission[],
@@ -202,7 +205,7 @@ function onAccept(
   return { ...state, accepted: state.accepted + 1 }
 }
 
-/** Closes the connection without a NOTIFICATION, which reveals nothing to an unknown host. */
+/** Closes an inbound connection. No NOTIFICATION is sent, so that an unknown host learns nothing about this speaker. */
 function refuse(
   state: ListenerState,
   incoming: InboundConnection,

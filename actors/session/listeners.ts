@@ -68,7 +68,7 @@ export function reconcileListeners<M>(
     const parent = context.self as ActorRef<never>
     const ref =
       known?.ref ?? context.spawn({ id, actor: listenerActor, config: { id, at, parent }, started: () => started(id) })
-    // A new listener gets its peers after it has started.
+    // Only an existing listener gets its allowed peers here. A new listener gets them when it reports that it has started.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })
   }

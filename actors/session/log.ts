@@ -26,7 +26,7 @@ export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effe
     log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
 }
 
-/** Logs that a session ended with pending UPDATEs. The next session sends them. */
+/** Logs that a session ended before all UPDATEs were sent. The routes are sent again when the session is reestablished. */
 export const logUnsentRoutes = (log: Log, peer: DesiredPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
 

@@ -9,7 +9,7 @@ import type { TcpAuthentication } from "../../supervision/environment.ts"
 /** Commands for a BGP backend. */
 export type BgpCommand =
   | PeersUpdate
-  /** Sets all peers and their routes in one message, for use without a speaker. A peer that is not listed is closed. */
+  /** Sets all peers and their routes at once, for callers without incremental updates. Sessions of other peers are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
   /** Sets the BFD state of all peers that use BFD. */
   | { readonly kind: "paths"; readonly paths: BfdPathStates }
@@ -20,8 +20,8 @@ export type BgpCommand =
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /**
- * An update of the peers, and of the routes by prefix. A peer that is not in the header is closed. `PeerTable` applies
- * it.
+ * An incremental update of the desired BGP peers and routes. The update's `header` lists all peers, and the session of any
+ * other peer is closed. Its entries are the routes of each prefix.
  */
 export interface PeersUpdate {
   readonly kind: "peers-update"
@@ -31,7 +31,7 @@ export interface PeersUpdate {
 /** The desired BGP sessions, without their routes. */
 export type PeerList = readonly Omit<DesiredPeer, "routes">[]
 
-/** The distinct routes that Services have for one prefix, in the order of the Services' keys. */
+/** The distinct routes that Services request for one prefix, ordered by the namespace and name of the Service. */
 export type PrefixRoutes = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
@@ -40,8 +40,8 @@ export interface DesiredPeer {
   readonly name: string
   readonly session: SessionSettings
   /**
-   * Routes to advertise. A prefix in several groups gets the union of their communities, and other attributes from the
-   * first.
+   * The routes to advertise. A prefix that is in several groups gets the communities of all of them, and the other attributes
+   * of the first group.
    */
   readonly routes: readonly RouteGroup[]
   /**
@@ -57,9 +57,9 @@ export interface DesiredPeer {
 export type BfdPathStates = Readonly<Record<string, BfdPathState>>
 
 export interface BfdPathState {
-  /** Number of BFD path failures. An increase closes the BGP session. */
+  /** The number of path failures that BFD has detected. When the number increases, the BGP session is closed. */
   readonly losses: number
-  /** True if the BFD session is Up. A change to true skips the connect back-off. */
+  /** True if the BFD session is Up. When BFD comes up, BGP reconnects immediately instead of waiting for its back-off. */
   readonly isUp: boolean
 }
 
@@ -127,7 +127,7 @@ export interface ListenerReport {
   /** The number of connections accepted since the listener actor started. `refused` counts the others. */
   readonly accepted: number
   readonly refused: number
-  /** The socket's error, if any. */
+  /** The error of the listening socket, if any. */
   readonly error?: string
 }
 

@@ -21,11 +21,17 @@ export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> 
   return { ipv4: selectNextHop("ipv4", facts), ipv6: selectNextHop("ipv6", facts) }
 }
 
-/** Returns true if a family differs from the connection's, so that its next hop must come from the interface. */
+/**
+ * Returns true if the session advertises an IP family other than that of its `local` address. The next hop for that family must
+ * then be another address of the interface.
+ */
 export const needsInterfaceAddress = (settings: SessionSettings, local: Ip): boolean =>
   listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
 
-/** Returns true if `next` is usable, and the previous next hop was unreachable or is gone from the interface. */
+/**
+ * Returns true if the next hop `next` should replace `before`: `next` is usable, and `before` is either unreachable or no
+ * longer an address of the interface.
+ */
 export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
   if (next.kind !== "reachable" || before.kind === "unwanted") return false
   if (before.kind === "unreachable") return true
@@ -60,9 +66,9 @@ function selectIpv6NextHop(facts: Facts): NextHop {
   const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
   const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
   if (global === undefined) {
-    // FRR fills both next-hop fields with the link-local address, and routers that peer with MetalLB accept that form.
+    // Without a global address, use the link-local address as both the global and the link-local next hop, as FRR does.
     if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
-    return { kind: "unreachable", reasons: "no global IPv6 address on the interface for the next hop" }
+    return { kind: "unreachable", reasons: "the interface has no global IPv6 address to use as the next hop" }
   }
   return link !== undefined && isOnLink(local, peer)
     ? { kind: "reachable", nextHop: global, linkLocal: link }

@@ -4,8 +4,8 @@ import type { Event, Session } from "../../protocols/bgp/session.ts"
 import type { BfdPathState } from "./messages.ts"
 
 /**
- * Converts a BFD state change to BGP events (RFC 5882 §4.3). BGP does not wait for BFD, because the peer may not run
- * it.
+ * Converts a BFD state change into events for the BGP state machine (RFC 5882 §4.3). A BGP session may start before BFD is Up,
+ * because the peer may not run BFD.
  */
 export function bfdChangeToBgpEvents(
   before: BfdPathState | undefined,
@@ -15,7 +15,7 @@ export function bfdChangeToBgpEvents(
   if (before === undefined || session === undefined) return []
   if (now.losses > before.losses) return [buildBfdDownEvent(session)]
   if (!now.isUp || before.isUp) return []
-  // A connection attempt that started while the path was down may take long to time out, so restart it.
+  // A connection attempt that started while BFD was down may take long to time out, so restart the attempt.
   if (session.state === "connect")
     return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, retryEvent]
   return session.state === "idle" || session.state === "active" ? [retryEvent] : []
@@ -23,7 +23,10 @@ export function bfdChangeToBgpEvents(
 
 const retryEvent: Event = { kind: "retry-timer" }
 
-/** Builds Cease/BFD Down (RFC 9384 §3). It is a Hard Reset if the peer would otherwise keep the routes (RFC 8538). */
+/**
+ * Builds the event that closes the session with the NOTIFICATION Cease/BFD Down (RFC 9384 §3). The NOTIFICATION is wrapped in a
+ * Hard Reset if graceful restart would otherwise keep the routes (RFC 8538).
+ */
 function buildBfdDownEvent({ negotiated }: Session): Event {
   const plain = createNotification(errorCode.cease, ceaseSubcode.bfdDown)
   const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? toHardReset(plain) : plain

@@ -115,7 +115,10 @@ function onStateChanged(
   return withdrawImportedRoutes(rest, context)
 }
 
-/** Records the last error. It also names an earlier NOTIFICATION, because many routers refuse connections for a while after one. */
+/**
+ * Records why the session went down. A connection error also mentions the previous failure, because many routers refuse
+ * connections for a while after a NOTIFICATION.
+ */
 function withLastError(state: PeerState, reason: SessionDownReason | undefined): PeerState {
   if (reason === undefined) return state
   const text = describeDownReason(reason)
@@ -139,10 +142,10 @@ function establish(state: PeerState, context: PeerContext): PeerState {
   return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
 }
 
-/** Interval for rechecking a next hop that comes from the interface. */
+/** The interval at which the interface's addresses are read again, if one of them has to serve as a BGP next hop. */
 const nextHopCheckMs = 5_000
 
-/** Readvertises a family if the interface has gained or replaced the address that serves as its next hop. */
+/** Selects the next hops again after the interface's addresses may have changed, and readvertises routes with a new next hop. */
 export function recheckNextHops(state: PeerState, context: PeerContext): PeerState {
   const { ribOut, desired, session } = state
   const connection = getConnection(state)

@@ -40,7 +40,7 @@ export function publishImportedRoutes(state: PeerState, context: PeerContext): P
   return state
 }
 
-/** Sends a ROUTE-REFRESH (RFC 2918), because routes that exceeded the limit may fit now. */
+/** Asks the peer to resend its routes (ROUTE-REFRESH, RFC 2918). Routes that were dropped at the prefix limit may fit now. */
 export function requestRouteRefresh(state: PeerState): PeerState {
   const { importing, session } = state
   const connection = getConnection(state)

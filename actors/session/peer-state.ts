@@ -45,7 +45,7 @@ export type PeerCommand =
   | { readonly kind: "close-for-restart" }
   /** Advertises the routes with GRACEFUL_SHUTDOWN for `drainMs` (RFC 8326), then sends the NOTIFICATION. */
   | { readonly kind: "close"; readonly notification: Notification; readonly drainMs: number }
-  /** The peer's BFD state. */
+  /** Tells the peer actor the current state of its BFD session. */
   | { readonly kind: "path"; readonly path: BfdPathState }
   | { readonly kind: "routes"; readonly replyTo: ActorRef<RoutesReport> }
 
@@ -54,7 +54,7 @@ export type PeerMessage =
   | CollidingSessionTimerMessage
   /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundConnection }
-  /** The state of the listener for this peer. `error` is set if the peer cannot connect. */
+  /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
   | { readonly kind: "timer"; readonly timer: Timer }
   | { readonly kind: "received"; readonly connection: number; readonly events: readonly Event[] }
@@ -66,12 +66,12 @@ export type PeerMessage =
   | { readonly kind: "next-hops" }
   /** Performs a route refresh that the rate limit delayed. */
   | { readonly kind: "route-refresh"; readonly family: Family }
-  /** The GRACEFUL_SHUTDOWN period of a `close` has ended. */
+  /** The wait after advertising routes with GRACEFUL_SHUTDOWN is over, so the session can now be closed. */
   | { readonly kind: "drained-out"; readonly notification: Notification }
   | { readonly kind: "graceful-shutdown-over" }
   /** Sends the imported routes to the parent, because they have changed. */
   | { readonly kind: "publish-imports" }
-  /** Requests a route refresh, because routes that exceeded the prefix limit may fit now. */
+  /** Asks the peer to resend its routes. Routes that were dropped at the prefix limit may fit now. */
   | { readonly kind: "request-refresh" }
 
 export interface PeerState {
@@ -81,7 +81,7 @@ export interface PeerState {
   readonly path?: BfdPathState
   /** The BGP state machine. Absent before the first `desired` message, or if the settings are invalid. */
   readonly session?: Session
-  /** The connection of the session, by its number in `open`. */
+  /** The ID of the session's current connection, which is a key of the `open` map. */
   readonly connection?: number
   /** True if the peer opened the session's connection. */
   readonly isInbound?: boolean
@@ -92,7 +92,7 @@ export interface PeerState {
   readonly connections: number
   readonly ribOut?: AdjRibOut
   readonly importing?: RouteImportState
-  /** Counts routes that were refused, over all sessions with this peer. Changed in place. */
+  /** The number of received routes that were rejected, by reason, across all sessions with this peer. Mutated in place. */
   readonly rejected: RejectionCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
   readonly gracefulShutdownRoutes?: readonly RouteGroup[]
@@ -104,8 +104,8 @@ export interface PeerState {
   /** The listener's error, if the peer cannot connect. It is reported only while the session is not established. */
   readonly listenError?: string
   /**
-   * The last NOTIFICATION since the session was up, in either direction. It explains the refused connections that
-   * follow.
+   * The description of the last failure other than a TCP error, typically a NOTIFICATION. Later connection errors mention it,
+   * because it often explains why the peer refuses connections.
    */
   readonly cause?: string
   readonly updatesSent: number
@@ -113,7 +113,7 @@ export interface PeerState {
   readonly counters: MessageCounters
   readonly ups: number
   readonly downs: number
-  /** The capabilities of the most recent OPEN messages, formatted once. */
+  /** The capabilities in the last sent and received OPEN messages, already formatted for the session's report. */
   readonly opens: Pick<SessionReport, "offered" | "received">
   readonly lastNotification?: LastNotification
   readonly reported?: SessionReport

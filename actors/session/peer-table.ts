@@ -4,19 +4,19 @@ import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } fro
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /**
- * The maximum number of changed prefixes that are patched into the route groups. With more, it is cheaper to group and
- * sort all routes again.
+ * The maximum number of changed prefixes for which a peer's route groups are updated incrementally. With more changes, it is
+ * cheaper to group and sort all routes again.
  */
 const maxPatchedPrefixes = 256
 
-/** Turns updates by prefix into the desired routes of each peer. */
+/** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
 export class PeerTable {
   readonly #replica = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
   #peers: readonly DesiredPeer[] = []
 
   /**
-   * Applies an update and returns all peers. Returns undefined if the update only checks the version, or if an earlier
-   * one was missed.
+   * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if the update carries
+   * only a version check, or if an earlier update was missed.
    */
   apply({ update }: PeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
@@ -41,7 +41,7 @@ export class PeerTable {
 
 const defaultLocalPref = 100
 
-/** Gives iBGP routes without a `localPref` FRR's default. In the FRR modes FRR applies it. */
+/** Sets FRR's default LOCAL_PREF on iBGP routes that have none. With an FRR backend, FRR does this itself. */
 function withDefaultLocalPref(
   { session, frr }: PeerList[number],
   groups: readonly RouteGroup[],

@@ -41,7 +41,7 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     rejected: emptyRejectionCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** Closes all connections without a NOTIFICATION. An actor that ends without `close` will be restarted. */
+  /** Drops all connections without a NOTIFICATION. If the actor stops without a `close` command, it is about to be restarted. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },
@@ -89,7 +89,7 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "received":
       state.open.get(message.connection)?.acknowledge()
       return message.events.reduce(
-        // An event may end the connection. Then the events after it are ignored, even if they came in the same bytes.
+        // If an event closes the connection, the remaining events of this batch are ignored.
         (next, event) =>
           next.connection === message.connection
             ? dispatchEvent(next, event, context)
@@ -138,7 +138,8 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
 }
 
 /**
- * Selects the Cease subcode. If the peer's address changed, the old router must drop the routes instead of waiting for a restart.
+ * Selects the Cease subcode for a change of settings. If the peer is now another router, the subcode is Peer De-configured, so
+ * that the old router drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
   before === undefined || isSameRouter(before.session, session)
@@ -146,8 +147,8 @@ const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: Desire
     : ceaseSubcode.peerDeconfigured
 
 /**
- * On a drained node, routes that are no longer wanted are first sent with GRACEFUL_SHUTDOWN, and withdrawn `drainMs` later.
- * If the desired routes change meanwhile, they do not get more time.
+ * On a drained node, advertises removed routes with GRACEFUL_SHUTDOWN, and withdraws them `drainMs` later. Further changes of
+ * the desired routes do not extend that time.
  */
 function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: PeerContext): PeerState {
   const { gracefulShutdownRoutes: known, ...rest } = state
@@ -165,8 +166,8 @@ function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: Pe
 }
 
 /**
- * Closes the session. Routes first get the lowest preference for `drainMs`, so that the peer selects others (RFC 8326
- * §4).
+ * Closes the session. The routes are first advertised with GRACEFUL_SHUTDOWN for `drainMs`, so that the peer can switch to
+ * other routes (RFC 8326 §4).
  */
 function close(state: PeerState, notification: Notification, drainMs: number, context: PeerContext): PeerState {
   const { ribOut, desired } = state

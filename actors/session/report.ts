@@ -34,7 +34,8 @@ export function buildSessionReport(state: PeerState, desired: DesiredPeer): Sess
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Before the first advertisement, a prefix is counted once for each group that contains it.
+    // Until routes are advertised, this count is an estimate: a prefix that is in several route groups is counted several
+    // times.
     prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,

@@ -32,7 +32,10 @@ export function groupRoutesForPeer(peer: string, advertised: Iterable<Advertised
 const toGroupKey = ({ localPref, communities, med, prepend }: Attributes): string =>
   `${localPref} ${communities.join(" ")} ${med ?? ""} ${prepend ?? ""}`
 
-/** Returns `groups` without the prefixes of `removed` and with those of `added`. Groups that do not change keep their identity. */
+/**
+ * Removes the prefixes in `removed` from the route groups, and adds the prefixes in `added`. Unchanged groups are returned as
+ * the same objects.
+ */
 export function patchRouteGroups(
   groups: readonly RouteGroup[],
   removed: readonly RouteGroup[],
@@ -77,7 +80,7 @@ function mergeAttributes(first: Attributes, second: Attributes): Attributes {
 const pickLowest = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined || b === undefined ? (a ?? b) : Math.min(a, b)
 
-/** Orders communities numerically, as in an advertisement. */
+/** Compares two communities, such as `65000:1`, numerically and field by field. */
 function compareCommunities(a: string, b: string): number {
   const [left, right] = [a.split(":").map(Number), b.split(":").map(Number)]
   const different = left.findIndex((part, i) => part !== right[i])

@@ -52,7 +52,7 @@ export function findDrainingRoutes(
   })
 }
 
-/** Counts the prefixes in the peer's address families. */
+/** Counts the prefixes in `routes` whose address family is enabled for the peer. */
 export function countPrefixes(settings: SessionSettings, routes: readonly RouteGroup[]): number {
   const families = listSessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)

@@ -29,7 +29,7 @@ export function resolveBgpSession(
   const target = resolveTcpTarget(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is not an IPv4 address`)
-  // A fixed ConnectRetryTime (RFC 4271 §8.2.1.4).
+  // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
   const isPassive = settings.passive === true
   return ok({
@@ -37,7 +37,7 @@ export function resolveBgpSession(
       myASN,
       peerASN,
       holdSeconds,
-      // A passive session depends on the peer's attempts, so its back-off is short.
+      // A passive session refuses the peer's connections during its back-off, so the back-off is kept short.
       retry: isPassive
         ? { firstMs: retry.firstMs, maxMs: Math.min(retry.maxMs, maxPassiveIdleMs) }
         : connectMs === undefined

@@ -66,7 +66,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
       sourceAddress,
       md5Password: password,
       authentication,
-      // An interface takes precedence over the VRF, because it already belongs to one.
+      // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
       minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),

@@ -28,7 +28,7 @@ export function decodeArpClaim(bytes: Uint8Array): Result<NeighborClaim, ArpClai
     if (senderIp !== targetIp) return err({ kind: "not-gratuitous" })
   } else if (operation !== arpOperations.reply) return err({ kind: "operation", actual: operation })
   if (senderIp === "0.0.0.0") return err({ kind: "probe" })
-  // A reply to an announcement also has equal sender and target addresses, but it is unicast.
+  // Gratuitous ARP has equal sender and target addresses. So does a reply to it, but that reply is unicast.
   return ok({ ip: senderIp, mac: senderMac, gratuitous: senderIp === targetIp && isGroupMac(destination) })
 }
 

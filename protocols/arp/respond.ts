@@ -18,7 +18,7 @@ export type ArpDrop =
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** This node announces no Service with the requested address. */
   | { readonly reason: "announce-ip"; readonly target: Ip }
-  /** The address is announced, but no announcement of it includes this interface. */
+  /** This node announces the requested address, but only on other interfaces. */
   | { readonly reason: "not-match-interface"; readonly target: Ip }
 
 export type ArpVerdict =

@@ -64,7 +64,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
   return bytes
 }
 
-/** A neighbor's Control packet, which reveals its MAC, or one of our Echo packets that has returned. */
+/** A decoded BFD frame: a neighbor's Control packet, which reveals the neighbor's MAC, or an Echo packet that has looped back. */
 export type BfdFrame =
   | { readonly kind: "control"; readonly from: Ip; readonly mac: Uint8Array }
   | ({ readonly kind: "echo"; readonly address: Ip } & Echo)

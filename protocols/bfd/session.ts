@@ -171,7 +171,8 @@ function changeState(session: Session, to: State, diagnosticCode: number, random
 
 function changeSettings(before: Session, settings: BfdSettings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getSlowTransmitIntervalUs(settings)
-  // After echo mode was off, the echo path must be proven again.
+  // When echo mode is turned off, forget that an Echo packet has returned. One must return again before losses count as a
+  // failure.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
@@ -215,7 +216,7 @@ function canTransmit({ settings, state, remote, poll }: Session): boolean {
   return !(remote.demand && state === "up" && remote.state === "up" && poll === "none")
 }
 
-/** Updates the transmit timer. A shorter interval applies at once, a longer one after the next packet. */
+/** Starts, restarts or cancels the transmit timer. A shorter interval applies at once, and a longer one after the next packet. */
 function pace(session: Session, random: number): Step {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
   const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs

@@ -25,12 +25,14 @@ export interface Session {
   /** The advertised bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
-  /** The transmit interval in effect. Like `receiveUs`, it lags behind the advertised one during a Poll Sequence. */
+  /**
+   * The transmit interval in effect. It and `receiveUs` may keep their old values until a Poll Sequence ends (RFC 5880 §6.8.3).
+   */
   readonly transmitUs: number
   readonly receiveUs: number
   /** The state of the Poll Sequence. It is `repeat` if the intervals changed during one, so that another must follow. */
   readonly poll: "none" | "sent" | "repeat"
-  /** The interval that the running transmit timer was set for; 0 when none runs. */
+  /** The interval in microseconds with which the transmit timer was started, or 0 if the timer is not running. */
   readonly pacedUs: number
   readonly echo: EchoState
 }

@@ -39,13 +39,14 @@ export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPa
   const path: AsPathSegment[] = []
   let at = 0
   while (at < bytes.length) {
-    if (bytes.length - at < 2) return err("one octet left over after the last segment")
+    if (bytes.length - at < 2) return err("the AS path has one extra octet after its last segment")
     const type = types[view.getUint8(at)]
     const count = view.getUint8(at + 1)
     if (type === undefined) return err(`unknown segment type ${view.getUint8(at)}`)
     if (count === 0) return err("empty segment")
     at += 2
-    if (count * width > bytes.length - at) return err(`segment of ${count} AS numbers runs past the end`)
+    if (count * width > bytes.length - at)
+      return err(`an AS path segment declares ${count} AS numbers, but the attribute is too short for them`)
     const asns = Array.from({ length: count }, (_, i) =>
       fourOctet ? view.getUint32(at + i * 4) : view.getUint16(at + i * 2),
     )

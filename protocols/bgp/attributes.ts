@@ -69,7 +69,7 @@ export interface AttributeCodec<T> {
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
   readonly malformed: "withdraw" | "discard" | "reset"
-  /** Returns false if the value must be treated as an unknown attribute. Without this function, all are supported. */
+  /** Returns false if this value must be treated as an unknown attribute. If the function is absent, every value is supported. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
   encode(value: T, context: AttributeContext): Uint8Array
   decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>
@@ -146,7 +146,8 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     malformed: "withdraw",
     encode: (communities) => concatBytes(sortCommunities(communities).map(encodeUint32)),
     decode(bytes) {
-      if (bytes.length === 0 || bytes.length % 4 !== 0) return err(`length ${bytes.length} is not a multiple of 4`)
+      if (bytes.length === 0 || bytes.length % 4 !== 0)
+        return err(`the communities attribute has ${bytes.length} octets, which is not a positive multiple of 4`)
       const view = toDataView(bytes)
       return ok(sortCommunities(Array.from({ length: bytes.length / 4 }, (_, i) => view.getUint32(i * 4))))
     },

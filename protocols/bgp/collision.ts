@@ -7,9 +7,9 @@ export type CollisionResolution = "both" | "first" | "second"
 const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
 
 /**
- * Resolves a collision with a `second` connection that the peer opened (RFC 4271 §6.8). An established session wins.
- * Otherwise, once both OPENs are accepted, the connection opened by the higher BGP identifier wins, or on a tie by the
- * higher AS number (RFC 6286 §2.3). `isFirstInbound` is true if the peer also opened the first connection, and has thus abandoned it.
+ * Decides which of two connections to a peer to keep (RFC 4271 §6.8). The peer opened `second`. An established session wins.
+ * Otherwise, once both OPENs are accepted, the connection opened by the side with the higher BGP identifier wins. On a tie, the
+ * higher AS number decides (RFC 6286 §2.3). If `isFirstInbound` is true, the peer also opened `first` and has abandoned it.
  */
 export function resolveCollision(first: Session, second: Session, isFirstInbound: boolean): CollisionResolution {
   if (first.state === "established") return "first"

@@ -71,7 +71,8 @@ export const encodeExtendedCommunities = (communities: readonly string[]): Uint8
 
 /** Decodes extended communities. The length must be a multiple of 8 (RFC 7606 §7.14). */
 export function decodeExtendedCommunities(bytes: Uint8Array): Result<readonly string[], string> {
-  if (bytes.length === 0 || bytes.length % 8 !== 0) return err(`length ${bytes.length} is not a multiple of 8`)
+  if (bytes.length === 0 || bytes.length % 8 !== 0)
+    return err(`the extended communities attribute has ${bytes.length} octets, which is not a positive multiple of 8`)
   const texts = Array.from({ length: bytes.length / 8 }, (_, i) => toHex(bytes.subarray(i * 8, i * 8 + 8)))
   return ok([...new Set(texts)].sort())
 }
@@ -81,7 +82,8 @@ export const encodeLargeCommunities = (communities: readonly LargeCommunity[]): 
 
 /** Decodes large communities and removes duplicates. The length must be a multiple of 12 (RFC 8092 §5, §6). */
 export function decodeLargeCommunities(bytes: Uint8Array): Result<readonly LargeCommunity[], string> {
-  if (bytes.length === 0 || bytes.length % 12 !== 0) return err(`length ${bytes.length} is not a multiple of 12`)
+  if (bytes.length === 0 || bytes.length % 12 !== 0)
+    return err(`the large communities attribute has ${bytes.length} octets, which is not a positive multiple of 12`)
   const view = toDataView(bytes)
   const found = new Map<string, LargeCommunity>()
   for (let at = 0; at < bytes.length; at += 12) {

@@ -44,8 +44,8 @@ const byCode: ReadonlyMap<number, Name> = new Map(
 const onceOnly: ReadonlySet<number> = new Set([14, 15])
 
 /**
- * Decodes the path attributes of an UPDATE. An error result resets the session; recoverable errors are part of the
- * value.
+ * Decodes the path attributes of an UPDATE. Fails only for errors that must reset the session. Other errors are returned
+ * together with the decoded attributes.
  */
 export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, ProtocolError> {
   const found: Record<string, unknown> = {}
@@ -100,7 +100,11 @@ function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generato
     const code = view.getUint8(at + 1)
     const length = header === 3 ? view.getUint8(at + 2) : view.getUint16(at + 2)
     if (length > bytes.length - at - header) {
-      errors.push({ code, treatment: "withdraw", reason: `length ${length} runs past the end of the attributes` })
+      errors.push({
+        code,
+        treatment: "withdraw",
+        reason: `the attribute's length of ${length} octets exceeds the UPDATE's path attributes field`,
+      })
       return
     }
     const end = at + header + length

@@ -23,7 +23,7 @@ export function describeDownReason(cause: SessionDownReason): string {
     case "notification-sent":
       return `${cause.reason}; sent NOTIFICATION ${describeNotification(cause.notification)}`
     case "restarting":
-      return "closed without a NOTIFICATION for a graceful restart"
+      return "closed without a NOTIFICATION, so that the peer keeps the routes (graceful restart)"
     case "stopped":
       return `stopped: ${describeNotification(cause.notification)}`
   }

@@ -29,7 +29,7 @@ export function takeFrames(rest: Uint8Array, chunk: Uint8Array): FramingResult {
   return { messages, rest: bytes.slice(at) }
 }
 
-/** A buffering version of `takeFrames`. Its cost stays linear even if the peer sends one octet at a time. */
+/** Splits a TCP byte stream into BGP messages, and buffers an incomplete one. It takes linear time even for one-byte chunks. */
 export class FrameReader {
   #waiting = new Uint8Array(0)
   #length = 0

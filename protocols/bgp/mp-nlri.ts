@@ -42,17 +42,17 @@ export const encodeMpReach = (value: MpReach): Uint8Array =>
 export const encodeMpUnreach = ({ family, withdrawn }: MpUnreach): Uint8Array =>
   concatBytes([encodeMpUnreachHeader(family), encodeNlri(withdrawn)])
 
-/** Returns the attribute's family, or undefined if it is unsupported or truncated. */
+/** Returns the address family of an MP_REACH_NLRI or MP_UNREACH_NLRI value, or undefined if it is unsupported or truncated. */
 export const decodeMpFamily = (bytes: Uint8Array): Family | undefined =>
   bytes.length < 3 ? undefined : toFamily({ afi: toDataView(bytes).getUint16(0), safi: bytes[2] ?? 0 })
 
 export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   const family = decodeMpFamily(bytes)
   const hopLength = bytes[3]
-  if (family === undefined || hopLength === undefined) return err("cut short")
+  if (family === undefined || hopLength === undefined) return err("the attribute is truncated")
   // The octet behind the next hop is reserved (RFC 4760 §3).
   const start = 4 + hopLength + 1
-  if (start > bytes.length) return err(`next hop of ${hopLength} octets runs past the end`)
+  if (start > bytes.length) return err(`MP_REACH_NLRI is too short for its next hop of ${hopLength} octets`)
   const hops = decodeNextHop(bytes.subarray(4, 4 + hopLength), family)
   if (hops === undefined) return err(`invalid next hop length ${hopLength} for ${family}`)
   const nlri = decodeNlri(bytes.subarray(start), family)
@@ -71,7 +71,7 @@ function decodeNextHop(bytes: Uint8Array, family: Family): MpNextHop | undefined
 
 export function decodeMpUnreach(bytes: Uint8Array): Result<MpUnreach, string> {
   const family = decodeMpFamily(bytes)
-  if (family === undefined) return err("cut short")
+  if (family === undefined) return err("the attribute is truncated")
   const withdrawn = decodeNlri(bytes.subarray(3), family)
   return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reason)
 }

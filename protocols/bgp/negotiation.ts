@@ -65,7 +65,7 @@ export function acceptOpen(open: Open, local: LocalParameters): Result<Negotiate
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
       openSubcode.unacceptableHoldTime,
-      `hold time of ${open.holdSeconds} s, must be 0 or at least 3`,
+      `the peer's hold time is ${open.holdSeconds} s, but must be 0 or at least 3 s`,
       encodeUint16(open.holdSeconds),
     )
   }

@@ -105,7 +105,8 @@ export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly P
     const length = bytes[at] ?? 0
     const octets = (length + 7) >> 3
     if (length > bits) return rejectNlri(`prefix length ${length} is longer than ${bits}`)
-    if (at + 1 + octets > bytes.length) return rejectNlri(`prefix of ${octets} octets runs past the end of its field`)
+    if (at + 1 + octets > bytes.length)
+      return rejectNlri(`a prefix in the UPDATE needs ${octets} octets, but fewer remain`)
     prefixes.push(readPrefix(bytes, at + 1, length, family))
     at += 1 + octets
   }

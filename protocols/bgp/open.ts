@@ -150,7 +150,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
     const type = parameters[at] ?? 0
     const length = isExtended ? toDataView(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
     const value = parameters.subarray(at + header, at + header + length)
-    if (value.length < length) return rejectParameter(`optional parameter ${type} runs past the end`)
+    if (value.length < length) return rejectParameter(`optional parameter ${type} of the OPEN message is truncated`)
     if (type !== capabilitiesParameter) {
       const reason = `unknown optional parameter ${type}`
       return toProtocolFailure(errorCode.open, openSubcode.unsupportedParameter, reason)

@@ -82,7 +82,10 @@ const mpUnreachCode = 15
 /** The length of a path attribute's header in octets: flags, type code and an extended length. */
 const attributeHeader = 4
 
-/** Builds an UPDATE that has only attributes. The first one carries all routes (RFC 7606 §5.1). */
+/**
+ * Builds an UPDATE with only path attributes. Its routes are in the first one, MP_REACH_NLRI or MP_UNREACH_NLRI (RFC 7606
+ * §5.1).
+ */
 function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concatBytes(attributes)
   const bytes = new Uint8Array(headerLength + 4 + all.length)

@@ -4,15 +4,15 @@ interface Group {
 }
 
 interface Change<G extends Group> {
-  /** The groups with new prefixes, each reduced to those prefixes. */
+  /** The route groups that have gained prefixes. Each group lists only its new prefixes. */
   readonly added: readonly G[]
-  /** Prefixes that have left their group. They may be in another one now. */
+  /** The prefixes that were removed from a route group. Such a prefix may have moved to another group. */
   readonly removed: ReadonlySet<string>
 }
 
 /**
- * Compares two sets of groups in one linear pass. Returns undefined unless the keys are distinct and the prefixes
- * sorted.
+ * Returns the prefixes that were added to or removed from the route groups, in linear time. Returns undefined if two groups
+ * have the same key or a group's prefixes are not sorted.
  */
 export function diffRouteGroups<G extends Group>(
   before: readonly G[],
@@ -44,7 +44,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // An unchanged prefix needs no order check.
+    // Only new prefixes have to be checked for sort order, because `before` is already sorted.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

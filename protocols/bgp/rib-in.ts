@@ -39,7 +39,7 @@ export type RejectionCounts = Record<ImportRejection, number>
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface RibIn {
   readonly routes: Map<string, ReceivedRoute>
-  /** Counts of rejected routes, possibly including earlier sessions. */
+  /** The number of rejected routes by reason. The counts may include earlier sessions with the same peer. */
   readonly rejected: RejectionCounts
   /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
   isOverLimit: boolean
@@ -58,7 +58,7 @@ export interface ImportContext {
 export interface ImportResult {
   /** True if routes were added, replaced or removed. */
   readonly hasChanged: boolean
-  /** The family of a route that exceeded the limit. */
+  /** The IP family of a route that exceeded the prefix limit. Absent if no route did. */
   readonly exceeded?: Family
 }
 
@@ -135,7 +135,7 @@ function checkRoute(
   { accept }: ImportPolicy,
   { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
 ): ReceivedRoute | ImportRejection {
-  // A peer without a global address sends `::` and its link-local address.
+  // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
   if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"
   if (isMartianPrefix(prefix)) return "martian"

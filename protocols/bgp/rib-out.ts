@@ -21,7 +21,7 @@ interface OutAttributes {
   readonly prepend?: number
 }
 
-/** The routes sent to a peer: the attribute key of each prefix. */
+/** The routes sent to a peer. It maps each prefix to a string that identifies the path attributes that it was sent with. */
 export type SentRoutes = ReadonlyMap<string, string>
 
 /** The session parameters that affect outgoing routes. */
@@ -33,7 +33,10 @@ export interface RibOutContext extends AttributeContext {
   readonly limit: number
 }
 
-/** The next hop for one family, or the reason why there is none. With `unwanted`, the routes are omitted without a warning. */
+/**
+ * The next hop for the routes of one IP family. `unreachable` gives the reason why there is no next hop. `unwanted` means that
+ * the family is not enabled for this peer, so its routes are omitted without a warning.
+ */
 export type NextHop =
   | ({ readonly kind: "reachable" } & MpNextHop)
   | { readonly kind: "unreachable"; readonly reasons: string }
@@ -47,11 +50,17 @@ export interface RibDiff {
   readonly refused: readonly RefusedRoute[]
   /** Number of desired prefixes, including refused ones. */
   readonly wanted: number
-  /** The baseline for the next incremental comparison. Absent if a prefix was refused or duplicated. */
+  /**
+   * A snapshot of the desired routes, with which the next comparison can be incremental. Absent if a prefix cannot be
+   * advertised or is in several groups.
+   */
   readonly baseline?: RibBaseline
 }
 
-/** Groups that were advertised completely, with no refused or duplicate prefix. */
+/**
+ * A snapshot of the desired route groups, against which later changes are compared. Every prefix in it can be advertised and is
+ * in exactly one group.
+ */
 export interface RibBaseline {
   readonly groups: readonly RibOutGroup[]
   readonly wanted: number
@@ -80,8 +89,8 @@ export interface RibOutUpdate {
 }
 
 /**
- * Computes the announcements and withdrawals that turn `sent` into `groups`. With a `baseline`, only changes
- * are examined.
+ * Computes the announcements and withdrawals that lead from the routes already `sent` to the desired `groups`. With a
+ * `baseline` snapshot, only the changes since that snapshot are examined.
  */
 export function diffRibOut(
   groups: readonly RibOutGroup[],
@@ -99,7 +108,7 @@ function diffFromBaseline(
   sent: SentRoutes,
   context: RibOutContext,
 ): RibDiff | undefined {
-  // A full comparison is cheaper when most routes are withdrawn.
+  // If more than half of the routes are withdrawn, a full comparison is cheaper than this incremental one.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -107,7 +116,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is also in another group, so their communities must be merged.
+      // The prefix is in two groups, whose communities must be merged. Only the full comparison can do that, so give up here.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -155,7 +164,9 @@ function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context
   })
 }
 
-/** The reason for not advertising a route. It is absent if the family is not enabled for this peer. */
+/**
+ * Marks a route that is not advertised. `reasons` says why, and is absent if the route's IP family is not enabled for the peer.
+ */
 interface Omission {
   readonly reasons?: string
 }
@@ -184,8 +195,8 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
 }
 
 /**
- * Lazily builds the UPDATEs for a diff. Announcements come first, so an address that moves into an aggregate stays
- * reachable. A changed route is withdrawn implicitly (RFC 4271 §3.1).
+ * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays
+ * reachable when an aggregate route replaces its own route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
 export function* buildUpdates(diff: RibDiff, context: RibOutContext): Generator<RibOutUpdate> {
   for (const group of diff.announce) {
@@ -199,7 +210,7 @@ interface Keyed extends OutAttributes {
   readonly key: string
 }
 
-/** The desired prefixes, each once, with their attributes. */
+/** The routes to advertise: a set of distinct prefixes, each with its path attributes. */
 interface Wanted {
   readonly size: number
   has(prefix: string): boolean
@@ -217,7 +228,7 @@ function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
   }
 }
 
-/** Builds the desired prefixes from a single sorted group. This fast path needs no index. */
+/** A fast path of `indexWantedRoutes` for a single group with sorted prefixes. It avoids building a map of all prefixes. */
 function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -235,8 +246,8 @@ const countPrefixes = (groups: readonly RibOutGroup[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
- * Indexes attributes by prefix. A prefix in several groups gets all their communities, and other attributes from the
- * first.
+ * Maps each prefix to its path attributes. A prefix that is in several groups gets the communities of all of them, and the
+ * other attributes of the first group.
  */
 export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string, Keyed> {
   const byPrefix = new Map<string, Keyed>()
@@ -267,7 +278,7 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
 
-/** Returns an empty group with these attributes, or the reason why they cannot be advertised. */
+/** Creates an empty route group with these path attributes, or returns the reason why such routes cannot be advertised. */
 function createGroup(route: Keyed, family: Family, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}

@@ -26,5 +26,5 @@ export function buildRibView(
   return [...byKey.values()]
 }
 
-/** A placeholder attribute key for routes that must be sent again after a ROUTE-REFRESH. */
+/** The value that replaces a sent route's attribute key after a ROUTE-REFRESH. It matches no real key, so the route is resent. */
 export const refreshPendingKey = "?"

@@ -37,7 +37,7 @@ export interface SessionConfig {
   readonly keepaliveSeconds?: number
   /** The BGP Identifier. Default: the local address of the connection. */
   readonly routerId?: Ip
-  /** The BGP identifier for an IPv6 connection if no other is available. */
+  /** The BGP Identifier to use on an IPv6 connection if neither `routerId` nor an IPv4 address of the interface is available. */
   readonly fallbackId?: Ip
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
   readonly offer?: SessionCapabilityOffer
@@ -80,7 +80,7 @@ export type Event =
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
   | { readonly kind: "stable-timer" }
-  /** The connection is open. `identifier` is an IPv4 address for the BGP Identifier if `local` is IPv6. */
+  /** The TCP connection is open. If `local` is IPv6, `identifier` is an IPv4 address that can serve as the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
   | { readonly kind: "open"; readonly open: Open }
@@ -154,13 +154,13 @@ const rejectUnexpected = (session: Session, event: Event, random: number): Step 
   notifyAndClose(
     session,
     createNotification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
-    `${event.kind.toUpperCase()} from the peer in state ${session.state}`,
+    `unexpected ${event.kind.toUpperCase()} from the peer in state ${session.state}`,
     random,
   )
 
 /**
- * Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). One-sided TTL security (RFC 5082) has this
- * symptom.
+ * Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). A possible cause is that only one side has enabled TTL
+ * security (RFC 5082).
  */
 const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
@@ -219,7 +219,7 @@ const table: Table = {
   connect: {
     ...unconnected,
     start: ignore,
-    // The attempt has a deadline of its own and ends with `tcp-closed`.
+    // The running connection attempt has its own timeout, which causes a `tcp-closed` event.
     "retry-timer": ignore,
     "tcp-opened": onTcpOpened,
     "tcp-closed": (session, { error }, random) =>
@@ -307,7 +307,7 @@ function wait(session: Session): Step {
   return [next, [buildStateChange(session, next)]]
 }
 
-/** Returns the effects that start the timers of a session that replaces another. */
+/** Returns the effects that start a session's timers again. It is used when the session has won a connection collision. */
 export const restartSessionTimers = (session: Session, random: number): readonly Effect[] => {
   if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openWaitMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
@@ -356,7 +356,7 @@ function restartHold({ negotiated }: Session): readonly Effect[] {
   return holdSeconds === 0 ? [] : [{ kind: "set-timer", timer: "hold", afterMs: holdSeconds * 1000 }]
 }
 
-/** Replaces the OPEN timeout with the negotiated timers. */
+/** Cancels the timeout for the peer's OPEN, and starts the negotiated hold and keepalive timers. */
 const restartTimers = (session: Session, random: number): readonly Effect[] => [
   { kind: "cancel-timers" },
   ...restartHold(session),
@@ -366,8 +366,8 @@ const restartTimers = (session: Session, random: number): readonly Effect[] => [
 const wasEverEstablished = ({ wasEstablished, state }: Session): boolean => wasEstablished || state === "established"
 
 /**
- * Returns true if a Cease must be a Hard Reset for the peer to remove our routes (RFC 8538 §3, §4). A configuration
- * change keeps the routes.
+ * Returns true if a Cease NOTIFICATION must be wrapped in a Hard Reset, so that the peer removes our routes despite graceful
+ * restart (RFC 8538 §3, §4). After a configuration change, the peer should keep the routes.
  */
 const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&

@@ -64,7 +64,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
     return toProtocolFailure(
       errorCode.update,
       updateSubcode.malformedAttributeList,
-      "field lengths run past the message",
+      "the length fields of the UPDATE exceed the message size",
     )
   }
   const withdrawn = decodeNlri(fields.withdrawn, "ipv4")

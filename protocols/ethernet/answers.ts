@@ -1,8 +1,8 @@
 import type { Ip } from "../ip.ts"
 
 /**
- * The addresses that this node announces, as seen by one interface: on this interface (`here`), or only on others
- * (`elsewhere`).
+ * The addresses that this node announces, from the view of one interface. `here` means that this interface answers ARP or NDP
+ * requests for the address. `elsewhere` means that only other interfaces do.
  */
 export type ResponderTable = Pick<ReadonlyMap<Ip, "here" | "elsewhere">, "get">
 

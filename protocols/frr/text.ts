@@ -67,8 +67,8 @@ const debugLines = [
 ]
 
 /**
- * FRR's names for well-known communities. Its running configuration shows the name, so frr-reload.py would remove a numeric
- * line and add it again at each reload. Meanwhile the routes would be sent without the community, for example NO_EXPORT.
+ * FRR's names for well-known communities. frr.conf must use these names, because FRR's running configuration does. With a
+ * number, frr-reload.py would remove and add the line at each reload, and routes would briefly be sent without the community.
  */
 const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:0", "graceful-shutdown"],
@@ -117,7 +117,7 @@ function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: nu
         set: `${isLargeCommunity(community) ? "large-community" : "community"} ${wellKnownNames.get(community) ?? community} additive`,
       }),
     ),
-    // These entries implement Troupe's own annotations. MetalLB's frr.conf has no such entries.
+    // The following route map entries implement annotations that only Troupe has, so MetalLB's frr.conf does not have them.
     ...buildRouteMapEntries(
       routes,
       ({ med }) => (med === undefined ? [] : [med]),
@@ -161,7 +161,9 @@ function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: nu
   return lines
 }
 
-/** Builds one route map entry per attribute value and family, sorted by list name. */
+/**
+ * Builds one route map entry for each attribute value, such as a community, and IP family. They are sorted by prefix list name.
+ */
 function buildRouteMapEntries<K>(
   routes: readonly NeighbourRoutes[],
   values: (group: NeighbourRoutes) => readonly K[],

@@ -31,8 +31,8 @@ const messageBytes = 13
 const tagBytes = 16
 const maxTags = 5
 /**
- * The size limit of a heartbeat without its authentication tags. It leaves room for the smaller MTU of overlay
- * networks. Suspects that do not fit are left out.
+ * The maximum size of a heartbeat frame's payload without its HMAC tags. It allows for the smaller MTU of overlay networks. If
+ * the list of suspected nodes does not fit, it is shortened.
  */
 const maxBodyBytes = 1280 - maxTags * tagBytes
 const noCause = 255
@@ -46,7 +46,10 @@ export type HeartbeatError = "foreign" | "malformed" | "unauthenticated"
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
 export type HeartbeatKeys = readonly KeyObject[]
 
-/** Derives the heartbeat keys from the gossip keys. Without gossip encryption, the key is public. */
+/**
+ * Derives the HMAC keys for heartbeats from the gossip keys. If there are no gossip keys, a fixed key that is not secret is
+ * used.
+ */
 export const deriveKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
   (gossipKeys.length === 0 ? [new Uint8Array(32)] : gossipKeys.slice(0, maxTags)).map((key) =>
     createSecretKey(createHmac("sha256", key).update("troupe heartbeat").digest()),
@@ -58,7 +61,7 @@ const computeTag = (key: KeyObject, body: Uint8Array): Buffer =>
 const countNameBytes = (name: string): number => fieldHeaderBytes + Buffer.byteLength(name)
 const countAddressBytes = (ip: Ip): number => fieldHeaderBytes + (getIpFamily(ip) === "ipv4" ? 4 : 16)
 
-/** Returns how many of the first `messages` of one sender fit into a frame. The first one always does. */
+/** Returns how many heartbeats from the start of `messages` fit into one Ethernet frame. The first heartbeat always fits. */
 export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number {
   let length = fixedBytes + countNameBytes(messages[0]?.from ?? "")
   for (const [i, { to, sample, addresses, suspects }] of messages.entries()) {
@@ -72,8 +75,9 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
 }
 
 /**
- * Encodes messages of one sender, at most `countHeartbeatsPerFrame` of them, as an Ethernet frame for the MAC `to`, or for broadcast.
- * The frame has a tag for each of `keys`, so two nodes understand each other during a key rotation if they share one key.
+ * Encodes heartbeats of one sender as an Ethernet frame to the MAC `to`, or as a broadcast. Pass at most
+ * `countHeartbeatsPerFrame` messages. The frame has one HMAC tag per key, so that during a key rotation one shared key is
+ * enough for a receiver.
  */
 export function encodeHeartbeats(
   messages: readonly Heartbeat[],
@@ -116,7 +120,7 @@ export function encodeHeartbeats(
   return Buffer.from(scratch.subarray(0, ethernetHeaderLength + length + keys.length * tagBytes))
 }
 
-/** Verifies and decodes an Ethernet frame. No field is parsed before a tag has matched. Never throws. */
+/** Authenticates an Ethernet frame and decodes its heartbeats. They are parsed only if an HMAC tag matches. Never throws. */
 export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result<readonly Heartbeat[], HeartbeatError> {
   if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
   const payload = Buffer.from(

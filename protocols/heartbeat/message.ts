@@ -1,6 +1,6 @@
 import type { Ip } from "../ip.ts"
 
-/** The kinds of heartbeat messages. In this list and the next two, the index is the value on the wire. */
+/** The kinds of heartbeat messages. A kind is encoded as its index in this list, as are the values of the next two lists. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
 export const claimPrecedences = ["none", "released", "second", "disputed", "first"] as const
@@ -11,7 +11,7 @@ export type FailureCause = (typeof failureCauses)[number]
 /** Maximum number of `addresses` in one message. */
 export const maxHeartbeatAddresses = 32
 
-/** A message between the speakers of one segment. `cluster/liveness/README.md` describes the protocol. */
+/** A liveness message between speakers on the same layer 2 segment. `cluster/liveness/README.md` describes the protocol. */
 export interface Heartbeat {
   readonly kind: (typeof heartbeatKinds)[number]
   /** The sender's node name. */
@@ -21,37 +21,45 @@ export interface Heartbeat {
   /** The recipient's node name. Empty in a hello or an alert. */
   readonly to: string
   /**
-   * A number that forms the nonce of a ping, together with `sentMs` from the pinging node's clock. The ack repeats
-   * both.
+   * A number that identifies the pinging speaker's run. Together with the timestamp `sentMs`, it is the nonce of a ping. The
+   * ack repeats both values.
    */
   readonly session: number
   readonly sentMs: number
-  /** A counter byte that changes whenever the sender of an ack declares the recipient down. It is 0 if it never has. */
+  /**
+   * In an ack, a one-byte counter that changes each time the sender declares the recipient down. It is 0 if that never
+   * happened.
+   */
   readonly downCount: number
-  /** Nodes that do not answer the sender. An ack lists only nodes that its ping listed. */
+  /** The nodes that do not answer the sender's pings. An ack lists only nodes that the acknowledged ping asked about. */
   readonly suspects: readonly HeartbeatSuspect[]
-  /** The sender's role for some Service addresses. An ack lists the same addresses as its ping. */
+  /** Whether the sender announces certain Service addresses. An ack lists the same addresses as the ping that it acknowledges. */
   readonly addresses: readonly HeartbeatAddressState[]
-  /** An address of the sender that the recipient should check with ARP or NDP. Only an ack has one. */
+  /** In an ack, a Service address that the sender announces. The recipient tests whether it gets ARP or NDP replies for it. */
   readonly sample: Ip | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
 export interface HeartbeatSuspect {
   readonly name: string
-  /** The reason why the node is considered down. Set only in an ack. */
+  /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: FailureCause
-  /** Set if the sender of an ack has declared the node down, so that `cause` does not rest on its own pings alone. */
+  /** Set in an ack if the sender has already declared this node down. Otherwise `cause` is only the sender's own suspicion. */
   readonly isConfirmed?: true
 }
 
-/** The sender's role for one Service address. */
+/**
+ * Whether the sender of a heartbeat announces one Service address, and how it ranks itself against the recipient as the owner.
+ */
 export interface HeartbeatAddressState {
   readonly ip: Ip
   /**
-   * The sender's claim to the address. `none`: the sender does not announce the address. `released`: it has just
-   * stopped. Otherwise it does, and ranks itself behind the recipient (`second`), ahead of it (`first`), or ahead only
-   * by facts that the recipient may lack (`disputed`).
+   * How strongly the sender claims the address.
+   * - `none`: The sender does not announce the address.
+   * - `released`: The sender has just stopped announcing it.
+   * - `second`: The sender announces it, but considers the recipient the better owner.
+   * - `disputed`: The sender announces it and considers itself the better owner, but the recipient may disagree.
+   * - `first`: The sender announces it and is certain that it is the better owner.
    */
   readonly precedence: (typeof claimPrecedences)[number]
 }

@@ -95,7 +95,7 @@ export const deriveMetallbKeys = (secret: Uint8Array): readonly Uint8Array[] => 
   deriveDigestKey(secret),
 ]
 
-/** Derives the key of MetalLB v0.16 and later. */
+/** Derives the gossip encryption key as MetalLB v0.16 and later do: the SHA-256 hash of the secret. */
 const deriveDigestKey = (secret: Uint8Array): Uint8Array =>
   Uint8Array.from(createHash("sha256").update(secret).digest())
 

@@ -21,7 +21,9 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
   const table = new Map<number, number>()
   let width = MIN_WIDTH
   let highest = END
-  /** Advances the code counter after each output code, even without a new entry. Returns false if that cleared the table. */
+  /**
+   * Advances to the next free LZW code after a code is written. Returns false if the dictionary was full and has been cleared.
+   */
   const countUp = (): boolean => {
     highest++
     if (highest === 1 << width) width++
@@ -87,7 +89,8 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
       previous = -1
       continue
     }
-    // The code about to be defined stands for the previous string and its own first byte.
+    // LZW's special case: the input uses the code that is about to be defined. That code stands for the previous string
+    // followed by the first byte of that string.
     const isNext = code === highest && !isFull
     if (code > highest || (isNext && previous < 0)) return err({ kind: "lzw-bad-code", code })
 
@@ -111,7 +114,7 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
     if (highest < 1 << width) continue
     if (width < MAX_WIDTH) width++
     else {
-      // The table is full, so no entry is added until a clear code.
+      // The LZW dictionary is full. No entries are added until the input contains a clear code.
       highest--
       isFull = true
       previous = -1

@@ -60,7 +60,10 @@ const pushPullNodeFields = {
 }
 const userHeaderFields = { UserMsgLen: countField }
 
-/** A direct probe. An empty `node` matches any receiver. The ack goes to the source fields if they are set. */
+/**
+ * A gossip ping, which tests whether the member named `node` is alive. If `node` is empty, any receiver answers. The ack is
+ * sent to the source address and port in the message, if they are set.
+ */
 export type Ping = { readonly kind: "ping" } & DecodedStruct<typeof pingFields>
 /** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
 export type IndirectPing = { readonly kind: "indirect-ping" } & DecodedStruct<typeof indirectPingFields>
@@ -171,7 +174,9 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
   return writer.finish()
 }
 
-/** The position in a partly decoded push/pull, from which decoding resumes. */
+/**
+ * The saved position in a partly decoded push/pull message (a full member list). Decoding resumes there when more bytes arrive.
+ */
 export interface PushPullProgress {
   header?: DecodedStruct<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullNode[]
@@ -179,7 +184,10 @@ export interface PushPullProgress {
 }
 export const initialPushPullProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
 
-/** Decodes a TCP message. After `truncated`, call it again with more bytes and the same `progress`. Never throws. */
+/**
+ * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
+ * Never throws.
+ */
 export function decodeStreamMessage(
   bytes: Uint8Array,
   max: StreamLimits = computeStreamLimits(maxRingSize),
@@ -227,7 +235,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Advances `progress` past a value, or returns undefined if reading it failed. */
+/** Saves the reader's offset in `progress` and returns the value just read. Returns undefined if the reader has an error. */
 function advanceProgress<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

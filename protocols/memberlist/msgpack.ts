@@ -9,14 +9,16 @@ export type MsgpackError =
   | { readonly kind: "out-of-range"; readonly field: string; readonly value: number }
   | { readonly kind: "not-utf8"; readonly field: string }
 
-/** Limits a byte string that is encoded as an array of numbers. Go accepts that form, but never writes it. */
+/**
+ * The maximum length of a byte string that is encoded as an array of numbers. Go's codec reads that form, but never writes it.
+ */
 const maxArrayLength = 512
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /**
- * A msgpack cursor with a sticky error. After a failure every read returns a zero value, so callers check once at the
- * end.
+ * Reads msgpack values in sequence, and keeps the first error. After an error every read returns a zero value, so callers check
+ * for errors only once, at the end.
  */
 export class MsgpackReader {
   readonly bytes: Uint8Array
@@ -46,7 +48,7 @@ export class MsgpackReader {
     return from
   }
 
-  /** Fails early if fewer bytes remain than values are expected. */
+  /** Records a `truncated` error if fewer than `values` bytes remain, because every msgpack value takes at least one byte. */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })

@@ -21,8 +21,8 @@ export const memberlistMessageType = {
 export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
 /**
- * The minimum, maximum and current protocol version, then the same for the application. Every MetalLB speaker sends these values.
- * A list of fewer than six bytes crashes memberlist 0.5.1, so no other list is ever sent.
+ * The six version bytes that every MetalLB speaker sends: the minimum, maximum and current version of the memberlist protocol,
+ * then of the application's protocol. Troupe always sends these, because fewer than six bytes crash memberlist 0.5.1.
  */
 export const memberlistVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
@@ -45,20 +45,20 @@ export const memberlistLimits = {
   streamBytes: 20 << 20,
 } as const
 
-/** Maximum number of members. Kubernetes supports 5000 nodes. */
+/** The maximum number of members in the gossip cluster. Kubernetes supports 5000 nodes. */
 export const maxRingSize = 8192
 
-/** The size limits of one stream. */
+/** The size limits of a gossip message that is received over TCP. */
 export interface StreamLimits {
-  /** The size limit, which applies both before and after decompression. */
+  /** The maximum size of the message in bytes. It applies both before and after decompression. */
   readonly bytes: number
   /** Maximum number of entries in a push/pull. */
   readonly nodes: number
 }
 
 /**
- * Returns stream limits that scale with the cluster. A push/pull entry takes 85 to 850 bytes, and up to 50% more after
- * compression. The constant part allows for unknown members.
+ * Returns the size limits of a gossip TCP stream for a cluster of this size. One member's entry takes 85 to 850 bytes, and
+ * compression can enlarge it by 50%. A fixed allowance covers members that this node does not know yet.
  */
 export const computeStreamLimits = (knownNodes: number): StreamLimits => ({
   bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),

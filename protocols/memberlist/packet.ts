@@ -14,10 +14,10 @@ import {
 } from "./wrapping.ts"
 
 /**
- * The layers of a datagram, from the inside out: message or compound, compression (if it saves space), checksum, encryption and
- * label.
+ * The options for encoding a gossip datagram. The message is compressed if that saves space. Then it gets a checksum, is
+ * encrypted, and is prefixed with the label (memberlist's cluster name).
  *
- * An encrypted packet starts with its encryption version, so only the configuration shows whether to decrypt it.
+ * An encrypted packet has no marker that identifies it, so the receiver must know from its configuration whether to decrypt.
  */
 export interface PacketEncodingOptions {
   readonly label: Uint8Array
@@ -26,7 +26,7 @@ export interface PacketEncodingOptions {
   readonly encryption?: EncryptionParameters | undefined
 }
 
-/** The label and keys with which received packets are checked. */
+/** The label (memberlist's cluster name) that received gossip packets must have, and the keys that decrypt them. */
 export interface PacketSecurity {
   readonly label: Uint8Array
   /** The decryption keys, which are tried in order. An empty list disables encryption. */

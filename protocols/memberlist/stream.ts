@@ -19,11 +19,10 @@ import {
 } from "./wrapping.ts"
 
 /**
- * A TCP stream carries one message in each direction, at most:
+ * The direction of a message on a gossip TCP connection, which carries at most one request and one reply.
  *
- *     message → compressed, even if that is longer → encrypted frame: 10, length, payload → label
- *
- * Only the side that opened the connection writes the label header; both count the label into the encryption.
+ * A message is compressed, then encrypted, then prefixed with the label (memberlist's cluster name). Only a request has the
+ * label prefix, but encryption authenticates the label in both directions.
  */
 export type StreamDirection = "request" | "reply"
 
@@ -49,7 +48,7 @@ export function encodeAndCompressStream(message: StreamMessage, shouldCompress: 
   return shouldCompress ? encodeCompressed(plain) : plain
 }
 
-/** Encrypts and labels the result of `encodeAndCompressStream`, as `options` selects. */
+/** Encrypts the result of `encodeAndCompressStream` if `options` has a key. A request also gets memberlist's label header. */
 export function encryptAndLabelStream(packed: Uint8Array, options: StreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
   const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
@@ -65,15 +64,15 @@ function encodeFrameHeader(length: number): Uint8Array {
   return writer.finish()
 }
 
-/** Returns the error text to send before closing, or undefined to close silently. */
+/** Returns the error text to send to the other node before closing a gossip connection, or undefined if none is to be sent. */
 export const formatErrorReply = (error: StreamDecodeError): string | undefined => errorReplies[error.kind]
 
-const decompressionFailed = "the stream cannot be decompressed"
-const decryptionFailed = "the stream cannot be decrypted"
+const decompressionFailed = "the gossip message cannot be decompressed"
+const decryptionFailed = "the gossip message cannot be decrypted"
 const errorReplies: Partial<Record<StreamDecodeError["kind"], string>> = {
-  "encrypted-unexpectedly": "the stream is encrypted, but this node has no encryption key",
-  "not-encrypted": "the stream is not encrypted, but this node requires encryption",
-  "no-key-fits": "no key of this node decrypts the stream",
+  "encrypted-unexpectedly": "the gossip message is encrypted, but this node has no encryption key",
+  "not-encrypted": "the gossip message is not encrypted, but this node requires encryption",
+  "no-key-fits": "none of this node's keys can decrypt the gossip message",
   "lzw-bad-code": decompressionFailed,
   "lzw-truncated": decompressionFailed,
   "inflates-too-far": decompressionFailed,
@@ -86,16 +85,16 @@ const errorReplies: Partial<Record<StreamDecodeError["kind"], string>> = {
 }
 
 /**
- * Limits the bytes parsed per byte received, plus a fixed allowance. An incomplete entry is parsed again with each
- * chunk; real nodes cause a factor of at most two.
+ * The maximum ratio of parsed bytes to received bytes, which limits the CPU time that a sender can cause. An incomplete entry
+ * is parsed again whenever a chunk arrives. Well-behaved nodes cause a ratio of at most two.
  */
 const maxReparseFactor = 4
-/** The bytes that may be parsed in addition to `maxReparseFactor`. */
+/** The number of bytes that may be parsed beyond the limit that `maxReparseFactor` sets. */
 const reparseAllowanceBytes = 64 << 10
-/** The bytes allowed for the label and the encryption header of a stream. */
+/** The number of bytes that a gossip stream may have beyond its message size limit, for the label and encryption headers. */
 const headerBytes = 1024
 
-/** Decodes a stream incrementally from chunks of any size. Never throws. */
+/** Decodes one gossip message from a TCP stream that arrives in chunks of any size. Never throws. */
 export class StreamDecoder {
   readonly #security: PacketSecurity
   readonly #direction: StreamDirection
@@ -103,7 +102,7 @@ export class StreamDecoder {
   readonly #progress = initialPushPullProgress()
   #buffer = new Uint8Array()
   #length = 0
-  /** Number of bytes required before the next attempt. */
+  /** The number of bytes that must be buffered before decoding is tried again. */
   #need = 1
   #parsedBytes = 0
 
@@ -122,12 +121,14 @@ export class StreamDecoder {
     return this.#length > 0
   }
 
-  /** The memory that an unfinished message takes. */
+  /** The size in bytes of the buffer that holds the incomplete message. */
   get heldBytes(): number {
     return this.#buffer.length
   }
 
-  /** Returns undefined if more data is needed. Do not call it again after a result. */
+  /**
+   * Adds received bytes. Returns the message or an error, or undefined if more bytes are needed. Do not call it after a result.
+   */
   push(chunk: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
     const result = this.#add(chunk) ?? this.#read()
     if (result !== undefined) this.#buffer = new Uint8Array()

@@ -13,7 +13,7 @@ interface Field<T> {
 export const uint8Field: Field<number> = createUnsignedField(0xff)
 export const uint16Field: Field<number> = createUnsignedField(0xffff)
 export const uint32Field: Field<number> = createUnsignedField(0xffff_ffff)
-/** A count. It is signed in Go but must not be negative, because that crashes memberlist 0.5.1. */
+/** The codec of a count field. Go declares it signed, but negative values are rejected, because they crash memberlist 0.5.1. */
 export const countField: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
@@ -47,7 +47,10 @@ function createUnsignedField(max: number): Field<number> {
   }
 }
 
-/** The fields by their wire names, in Go's declaration order, which a struct in array form uses. */
+/**
+ * The fields of a struct, by their names on the wire. They must be in Go's declaration order, because a struct that is encoded
+ * as an array uses that order.
+ */
 type Fields = Readonly<
   Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesField>
 >
@@ -75,7 +78,7 @@ export function defineStruct<F extends Fields>(structName: string, fields: F): S
     field: field as Field<unknown>,
   }))
   const byName = new Map(declared.map((row) => [row.name, row]))
-  // All names are ASCII: comparing code units is comparing bytes.
+  // Sort the fields by name in byte order. All names are ASCII, so JavaScript's string comparison gives that order.
   const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1))
 
   return {

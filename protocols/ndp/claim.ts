@@ -56,7 +56,7 @@ export function buildSolicitationFrame(request: {
   readonly nonce?: Uint8Array
 }): Uint8Array {
   const group = getSolicitedNodeGroup(request.target)
-  // RFC 4861 §4.3 forbids the source link-layer address option with an unspecified source.
+  // The nonce follows the Source Link-Layer Address option, which must be left out if the source is `::` (RFC 4861 §4.3).
   const nonceOffset = solicitationFixedLength + (request.senderIp === "::" ? 0 : 8)
   const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)

@@ -6,7 +6,7 @@ import { tcpFlagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "
 /** The addresses and ports of a packet. */
 export type TcpFlow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
-/** A response to a port probe. */
+/** The response to a packet that tests a TCP or UDP port: a TCP segment or an ICMP error. */
 export type ProbeResponse =
   | {
       readonly kind: "segment"
@@ -90,7 +90,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
 
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
-/** The ICMP error texts that callers compare against. */
+/** The descriptions of those ICMP errors that callers need to recognize. */
 export const icmpReasons = {
   noRoute: "no route to the network",
   portClosed: "the port is closed",

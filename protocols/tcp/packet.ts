@@ -75,7 +75,7 @@ function encodeUdp(
   view.setUint16(0, sourcePort)
   view.setUint16(2, destinationPort)
   view.setUint16(4, bytes.length)
-  // Zero would mean that there is no checksum.
+  // A checksum of zero is sent as 0xffff, because zero means that the datagram has no checksum (RFC 768).
   view.setUint16(6, computeInternetChecksum(protocolNumbers.udp + bytes.length, source, destination, bytes) || 0xffff)
   return bytes
 }

@@ -140,7 +140,7 @@ test("Echo is disabled with a reason where it is not possible", (t) => {
   }
   t.is(without({}), "every 20000 µs")
   t.regex(without({ multihop: true }) ?? "", /multihop/)
-  t.regex(without({ peer: "2001:db8::1" }) ?? "", /IPv4 only/)
+  t.regex(without({ peer: "2001:db8::1" }) ?? "", /only for IPv4/)
 })
 
 test("one session has one key, however its addresses are written", (t) => {

@@ -389,7 +389,7 @@ test.serial("routes that cannot be advertised are logged once, and the others ar
   t.like(refused[0]?.fields, {
     op: "sendUpdate",
     prefix: "2001:db8::1/128",
-    error: "no global IPv6 address on the interface for the next hop",
+    error: "the interface has no global IPv6 address to use as the next hop",
   })
   await until("report", () => speaker.session("a")?.prefixesSent === 2)
   t.is(speaker.session("a")?.prefixesDesired, 3)

@@ -72,7 +72,7 @@ const misbehaviors: readonly Misbehavior[] = [
     title: "a hold time of two seconds",
     answer: onOpen(open({ holdSeconds: 2 })),
     expectedError:
-      /^hold time of 2 s, must be 0 or at least 3; sent NOTIFICATION OPEN Message Error\/Unacceptable Hold Time$/,
+      /^the peer's hold time is 2 s, but must be 0 or at least 3 s; sent NOTIFICATION OPEN Message Error\/Unacceptable Hold Time$/,
   },
   {
     title: "no common address family",
@@ -84,19 +84,19 @@ const misbehaviors: readonly Misbehavior[] = [
     title: "two OPENs",
     answer: onOpen(open({}), open({})),
     expectedError:
-      /^OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenConfirm State$/,
+      /^unexpected OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenConfirm State$/,
   },
   {
     title: "a second OPEN in Established",
     answer: onOpen(open({}), keepalive, open({})),
     expectedError:
-      /^OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in Established State$/,
+      /^unexpected OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in Established State$/,
   },
   {
     title: "routes before its OPEN",
     answer: onOpen({ kind: "update", withdrawn: [], attributes: {}, nlri: [] }),
     expectedError:
-      /^UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenSent State$/,
+      /^unexpected UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error\/Receive Unexpected Message in OpenSent State$/,
   },
   {
     title: "a protocol other than BGP",
@@ -110,7 +110,7 @@ const misbehaviors: readonly Misbehavior[] = [
       if (message.kind === "keepalive") connection.socket.write(framed(2, [0xff, 0xff, 0, 0]))
     },
     expectedError:
-      /^field lengths run past the message; sent NOTIFICATION UPDATE Message Error\/Malformed Attribute List$/,
+      /^the length fields of the UPDATE exceed the message size; sent NOTIFICATION UPDATE Message Error\/Malformed Attribute List$/,
   },
   {
     title: "a NOTIFICATION with an invalid shutdown message",

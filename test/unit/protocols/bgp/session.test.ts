@@ -143,7 +143,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: KEEPALIVE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
+      "idle: unexpected KEEPALIVE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
     ],
   ],
   [
@@ -155,7 +155,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
+      "idle: unexpected UPDATE from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
     ],
   ],
   [
@@ -167,7 +167,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: ROUTE-REFRESH from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
+      "idle: unexpected ROUTE-REFRESH from the peer in state open-sent; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenSent State",
     ],
   ],
   [
@@ -223,7 +223,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
+      "idle: unexpected OPEN from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
     ],
   ],
   [
@@ -235,7 +235,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: UPDATE from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
+      "idle: unexpected UPDATE from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
     ],
   ],
   [
@@ -247,7 +247,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: ROUTE-REFRESH from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
+      "idle: unexpected ROUTE-REFRESH from the peer in state open-confirm; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in OpenConfirm State",
     ],
   ],
   [
@@ -305,7 +305,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in Established State",
+      "idle: unexpected OPEN from the peer in state established; sent NOTIFICATION Finite State Machine Error/Receive Unexpected Message in Established State",
     ],
   ],
   [
@@ -387,7 +387,7 @@ const openChecks: readonly [
     buildOpen(64513, 2, ip("192.0.2.2")),
     {},
     "2/6",
-    "hold time of 2 s, must be 0 or at least 3",
+    "the peer's hold time is 2 s, but must be 0 or at least 3 s",
   ],
   ["§6.2 Bad BGP Identifier", buildOpen(64513, 30, ip("0.0.0.0")), {}, "2/3", "peer's BGP identifier is 0.0.0.0"],
   [
