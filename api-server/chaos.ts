@@ -6,13 +6,13 @@ export type InjectedFailure = "reset" | "lost-response" | "too-many-requests" | 
 
 /** Settings for failure injection. They can be changed while the server runs. */
 export interface FailureInjection {
-  /** The delay before each response. */
+  /** The delay that is injected before each response. */
   delayMs: number
   /** Share of requests that fail, 0 to 1. */
   errorRate: number
   /** The failures to choose from at random. */
   errors: readonly InjectedFailure[]
-  /** Selects the affected requests. Default: all. */
+  /** Returns true for the requests into which failures are injected. By default, these are all requests. */
   applies: (method: string, path: string) => boolean
 }
 

@@ -22,7 +22,7 @@ export const serverVersion: JsonObject = {
 
 type GroupVersionKind = readonly [group: string, version: string, kind: string]
 
-// Subresources whose body is of another kind than the resource.
+// The subresources whose body has a different kind than the parent resource, such as `scale`.
 const otherKinds: Readonly<Record<string, GroupVersionKind>> = {
   "pods/attach": ["", "", "PodAttachOptions"],
   "pods/binding": ["", "", "Binding"],
@@ -51,7 +51,7 @@ function getSubresourceKind(kind: ServedKind, name: string): GroupVersionKind {
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
-/** Returns the group, version and kind. Built-in kinds omit the first two. */
+/** Returns the group, version and kind for discovery. For built-in kinds, the group and the version are empty. */
 function getOwnKind(kind: ServedKind): GroupVersionKind {
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }

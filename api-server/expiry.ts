@@ -9,7 +9,7 @@ export class EventExpiry {
   readonly #store: Store
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
-  /** Events in creation order. Deleted ones are skipped. */
+  /** The stored Kubernetes Events in creation order. Entries of Events that were already deleted are skipped. */
   #queue: { readonly key: ObjectKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
   constructor(store: Store, nowMs: () => number, limits: { readonly seconds: number; readonly count: number }) {

@@ -19,8 +19,8 @@ export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObjec
 }
 
 /**
- * Converts an object to the storage version. `run` sees custom resources before the conversion and built-in kinds after
- * it.
+ * Converts an object to the storage version, and calls `run` to modify it. For a custom resource, `run` is called before the
+ * conversion. For a built-in kind, it is called after the conversion.
  */
 export function toStorageVersion(kind: ServedKind, object: KubeObject, run: (working: KubeObject) => void): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)

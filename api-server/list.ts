@@ -86,7 +86,7 @@ function parseLimit(query: URLSearchParams): number {
   return Number(text)
 }
 
-/** Returns the exact revision that the request selects, or undefined for the current one. */
+/** Returns the exact store revision that a list request asks for, or undefined for the current revision. */
 function parseExactVersion(store: Store, query: URLSearchParams): number | undefined {
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
@@ -110,7 +110,7 @@ function decodeToken(text: string): { revision: number; after: string } {
       return { revision: Number(token["rv"]), after: token["start"].split("\u0000")[0] ?? "" }
     }
   } catch {
-    // The error below covers invalid JSON too.
+    // Invalid JSON is reported as an invalid continue token below.
   }
   throw badRequestError(`continue key is not valid: ${JSON.stringify(text.slice(0, 100))}`)
 }

@@ -22,7 +22,7 @@ export function decodeMetadata(object: KubeObject): Metadata {
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
   const metadata = dropZeroValues(metadataSchema, Object.fromEntries(known)) as Metadata
   const managed = raw["managedFields"]
-  // A single empty entry resets `managedFields`. Keep it until ownership is computed.
+  // A client resets `managedFields` by sending `[{}]`. Keep an empty list, so that the reset is still detected later.
   if (Array.isArray(managed) && managed.length > 0) metadata.managedFields ??= []
   delete (metadata as Record<string, unknown>)["selfLink"]
   return metadata

@@ -24,7 +24,7 @@ const forms = {
   },
 } as const
 
-/** Returns the error for an invalid name, or undefined. A `isPrefix` may end in `-`. */
+/** Returns the error for an invalid name, or undefined. If `isPrefix` is true, the name may end in `-`. */
 export function validateObjectName(form: KindRules["names"], name: string, isPrefix: boolean): string | undefined {
   if (form === "path") {
     if (name === "." || name === "..") return `may not be '${name}'`

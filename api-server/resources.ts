@@ -37,7 +37,7 @@ import {
 } from "./status.ts"
 import type { Store } from "./store.ts"
 
-/** One request on a resource, after routing. */
+/** The resource, namespace, name and subresource that an API request addresses. */
 export interface RequestTarget {
   readonly kind: ServedKind
   readonly namespace: string

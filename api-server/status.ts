@@ -87,7 +87,7 @@ export function invalidObjectError(
   named: "kind" | "resource" = "kind",
 ): ApiError {
   const word = named === "kind" ? kind.kind : kind.resource
-  // Errors for both Event APIs name the storage group.
+  // Use the API group under which the kind is stored, so that both Event APIs report the same group.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))

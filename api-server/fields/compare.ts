@@ -52,7 +52,7 @@ function insertAll(schema: OpenApiSchema | undefined, value: unknown, path: read
   }
 }
 
-/** Returns the fields that an applied configuration owns: leaves, map entries and list items, but not their containers. */
+/** Returns the fields that a server-side apply of `value` owns. Maps and lists are not included, only their entries. */
 export function computeAppliedFields(schema: OpenApiSchema | undefined, value: unknown): FieldSet {
   const result = new FieldSet()
   const visit = (schema: OpenApiSchema | undefined, value: unknown, path: readonly string[]): void => {
@@ -72,7 +72,10 @@ export interface ChildField {
   readonly schema: OpenApiSchema | undefined
 }
 
-/** Returns the separately owned children of a value, by path step. Scalars and atomic values have none. */
+/**
+ * Returns the fields or list items of a value that can each have their own field manager. The keys are `FieldSet` path elements,
+ * such as `f:name`. Scalars and atomic values have no children.
+ */
 export function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, ChildField> {
   const parts = new Map<string, ChildField>()
   const shape = getMergeShape(schema, value)

@@ -26,7 +26,7 @@ export interface FieldManagerWrite {
   /** The time of the write in RFC 3339 format, in whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /** Top-level fields this endpoint does not write, e.g. `status` on the main resource. */
+  /** The top-level fields that this request cannot change, such as `status` in a write to the main resource. */
   readonly ignored: readonly string[]
 }
 

@@ -26,7 +26,7 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
   return [...kept, ...[...own.values()].map(cloneJson)]
 }
 
-/** Removes the fields in `removed`, which a manager no longer applies, unless they contain a field in `kept`. */
+/** Removes the fields that a field manager no longer applies (`removed`). A field stays if it contains a field in `kept`. */
 export function removeFields(
   schema: OpenApiSchema | undefined,
   value: unknown,

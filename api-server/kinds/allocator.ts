@@ -2,13 +2,16 @@ import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } 
 import { getAddressBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
 import { getAtPath, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
-/** Allocates cluster IPs and node ports. It derives their use from store events, so they cannot leak. */
+/** Allocates cluster IPs and node ports. It tracks the values in use by observing the stored Services, so none can leak. */
 export class ServiceAllocator {
   readonly #networks: readonly Prefix[]
   readonly #ports: readonly [number, number]
   readonly #addresses = new Map<string, number>()
   readonly #nodePorts = new Map<string, number>()
-  /** The start of the next search. It advances, so that a released value is not reused immediately. */
+  /**
+   * The offset at which the search for a free address or port starts. It advances, so that released values are not reused at
+   * once.
+   */
   #next = 0x2f1d
 
   /**

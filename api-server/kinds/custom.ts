@@ -66,9 +66,7 @@ function createCustomKind(
   })
 }
 
-/**
- * Restores the part that the request may not change. A write to a custom resource's status changes nothing else, not even labels.
- */
+/** Restores the fields that the request may not change. A write to the status subresource may change only `status`. */
 function preserveUnwritableFields(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
     preserveSpecOrStatus(object, old, subresource)

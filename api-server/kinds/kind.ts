@@ -49,7 +49,7 @@ export interface KindRules {
   readonly shouldReturnDeletedObject?: boolean
   /** If true, the kind has a status subresource, and writes to the main resource keep the old status. */
   readonly hasStatusSubresource?: boolean
-  /** Fields usable in fieldSelector beside metadata.name and metadata.namespace. */
+  /** The fields that a field selector can use in addition to `metadata.name` and `metadata.namespace`. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>
   /**
    * Converts a stored object to this version. `encode` does the reverse. Only kinds with several versions have them.

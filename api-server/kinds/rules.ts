@@ -241,7 +241,7 @@ export const definitionRules: KindRules = {
   validate: validateDefinition,
 }
 
-/** Rules for kinds that are only stored, with a generation and a status subresource. */
+/** The rules of workload kinds, such as Deployment. They have a generation and a status subresource, but nothing runs them. */
 export const workloadRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,

@@ -99,7 +99,7 @@ function prepare(service: KubeObject, old: KubeObject | undefined, subresource: 
   dropForType(service, old)
 }
 
-/** Keeps allocated addresses and ports that an update omits. */
+/** Copies the allocated cluster IPs and node ports from the old Service if the update omits them. */
 function keepAllocated(service: KubeObject, old: KubeObject): void {
   const spec = ensureSpec(service)
   if (hasClusterIp(service) && hasClusterIp(old)) {
@@ -137,7 +137,10 @@ function copyFields(from: KubeObject, to: KubeObject, fields: readonly string[])
   }
 }
 
-/** Drops unchanged fields of the previous Service type. Changed fields stay, so that validation rejects them. */
+/**
+ * After a change of the Service type, removes the fields that only the old type allows. A field that the update also changed
+ * stays, so that validation rejects it.
+ */
 function dropForType(service: KubeObject, old: KubeObject): void {
   const spec = ensureSpec(service)
   const drop = (field: string) => {

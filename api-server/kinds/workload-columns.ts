@@ -18,7 +18,7 @@ const renderNumber =
   (...path: readonly (string | number)[]): CellRenderer =>
   (object) =>
     Number(getAtPath(object, ...path) ?? 0)
-/** Defines the columns of the Pod template in the spec at `path`. */
+/** Defines the Containers and Images columns. `path` locates the spec that contains the Pod template. */
 function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   const render =
     (field: string): CellRenderer =>

@@ -38,7 +38,7 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
     if (key !== undefined) return { key, shouldMerge: true }
     return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // The parent's schema does not declare this list, so it is replaced.
+  // A list that the parent's schema does not declare is replaced, not merged.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined
@@ -125,8 +125,8 @@ function mergeLists(
 }
 
 /**
- * Orders the merged items. Those in the patch follow its order, the others keep their position, and new ones follow their
- * neighbor.
+ * Sorts the items of a merged list. Items that the patch names are in the order of the patch. The other items keep their original
+ * order. A new item directly follows the item that precedes it in the patch.
  */
 function sortInPatchOrder(
   kept: readonly unknown[],

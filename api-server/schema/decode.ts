@@ -4,8 +4,8 @@ import { matchesSchemaType } from "./validate.ts"
 import { getFieldSchema } from "./shape.ts"
 
 /**
- * Returns Go's decoding error for the first field of a wrong type, or undefined. For built-in kinds, this is a 400 and
- * not a 422.
+ * Returns Go's JSON decoding error for the first field with a wrong type, or undefined. For built-in kinds, kube-apiserver
+ * reports this as 400 Bad Request and not as a validation error (422).
  */
 export function findTypeError(schema: OpenApiSchema | undefined, value: unknown, path: string): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined

@@ -20,7 +20,10 @@ export function getMergeShape(schema: OpenApiSchema | undefined, value: unknown)
   return type === "map" && value.every(isObject) ? "keyed-list" : "atomic"
 }
 
-/** Returns the path step of a list item, such as `k:{"port":80,"protocol":"TCP"}`. A missing key uses its default. */
+/**
+ * Returns the `managedFields` path element of a list item, such as `k:{"port":80,"protocol":"TCP"}`. If the item lacks a key
+ * field, the default from the schema is used.
+ */
 export function toItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
   const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {

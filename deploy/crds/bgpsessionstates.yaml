@@ -69,7 +69,7 @@ spec:
                   description: "State of the path: up, down, init, adminDown, or N/A without BFD."
                 node:
                   type: string
-                  description: The node whose speaker has the session.
+                  description: The node whose speaker runs this BGP session.
                 peer:
                   type: string
                   description: Address of the peer, or the interface of an unnumbered peer.

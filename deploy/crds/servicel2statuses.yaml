@@ -45,7 +45,7 @@ spec:
               description: Unused.
             status:
               type: object
-              description: Where the traffic of the Service arrives.
+              description: The node and the interfaces that receive the traffic of the Service.
               properties:
                 interfaces:
                   type: array

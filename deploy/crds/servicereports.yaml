@@ -75,9 +75,10 @@ spec:
                         description: UID of the Service.
                       reason:
                         description: "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network
-                          or by the witness. NoReply: the elected node does not reply to ARP or NDP. RequestsLost,
-                          RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only
-                          BGP announces the Service, and no session of the node advertises its routes."
+                          or by a third node that checks for split brain. NoReply: the elected node does not reply to
+                          ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the
+                          elected node. NoSession: only BGP announces the Service, and no session of the node advertises
+                          its routes."
                         enum:
                           - GossipSplit
                           - BothAnnounce

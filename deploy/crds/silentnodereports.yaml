@@ -51,11 +51,11 @@ spec:
                 renewTime:
                   type: string
                   format: date-time
-                  description: Time of the last report. It is repeated every second while a node is silent.
+                  description: Time of the last report. The speaker renews it every second while any node does not answer.
                 silent:
                   type: array
                   maxItems: 32
-                  description: The silent nodes. Empty if all nodes answer.
+                  description: The nodes that do not answer the reporting speaker. Empty if all nodes answer.
                   items:
                     type: object
                     required:
@@ -68,11 +68,11 @@ spec:
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: How long the node has been silent.
+                        description: How long the node has not answered the reporting speaker.
                 answered:
                   type: array
                   maxItems: 32
-                  description: The nodes that answered at the same time.
+                  description: The nodes that still answer the reporting speaker.
                   items:
                     type: string
       served: true

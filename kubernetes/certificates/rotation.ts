@@ -49,7 +49,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
   const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
   const informers = watched.map((object) => {
     const collection = selectByName(object.collection, object.name)
-    // Only the version is cached, because the content may be secret or large.
+    // Cache only the resourceVersion, because the object may be secret or large.
     const informer = startInformer({ cluster, collection, keep: getResourceVersion, log, time })
     informer.listen({ changed: () => reconciler.add(queueKey) })
     return informer
@@ -71,7 +71,7 @@ export function rotateCertificates(options: RotationOptions): CertificateRotator
       }
     }
     if (signal.aborted) return { kind: "conflict" }
-    // Serve after the injection, even if it failed: the API server may already trust this CA.
+    // Use the new certificate even if injecting the CA bundle failed, because the API server may already trust this CA.
     const { server } = certificates
     if (served?.cert !== server.cert || !served.key.equals(server.key.reveal())) {
       served = server

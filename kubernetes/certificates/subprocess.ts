@@ -59,8 +59,8 @@ const timeoutMs = 60_000
 const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta.url)}`, import.meta.url))
 
 /**
- * Issues certificates in a child process. The X.509 library is rarely needed, blocks for 0.25 s while it loads, and
- * keeps 45 MB.
+ * Issues certificates in a child process. The X.509 library is rarely needed, and loading it into this process would block for
+ * 0.25 s and use 45 MB permanently.
  */
 async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
@@ -72,6 +72,6 @@ async function runIssuer(request: CertificateRequest): Promise<IssuedCertificate
   child.stdin.on("error", () => undefined)
   child.stdin.end(JSON.stringify(request))
   const [output, code] = await Promise.all([text(child.stdout), ended])
-  if (code !== 0) throw new Error(`no certificate was issued (exit code ${code})`)
+  if (code !== 0) throw new Error(`the child process that issues certificates failed with exit code ${code}`)
   return JSON.parse(output) as IssuedCertificates
 }

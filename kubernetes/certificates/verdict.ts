@@ -4,10 +4,10 @@ import { dayMs, type CertificateFileName } from "./certificates.ts"
 /** PEM files by name. An empty file counts as missing. */
 export type CertificatePems = Readonly<Partial<Record<CertificateFileName, string>>>
 
-/** Which certificates must be renewed. */
+/** The decision about which webhook certificates must be renewed. */
 export interface CertificateVerdict {
   readonly decision: "keep" | "renew-server" | "renew-all"
-  /** The reasons for the renewal, those about the CA first. The list is empty only for `keep`. */
+  /** The reasons for the renewal. Problems with the CA come first. The list is empty only if `decision` is `keep`. */
   readonly reasons: readonly CertificateReason[]
 }
 
@@ -83,7 +83,7 @@ function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: 
 const isSignedBy = (certificate: X509Certificate, ca: X509Certificate): boolean =>
   certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 
-/** Formats a reason for the log. */
+/** Formats the reason for a certificate renewal as a log message. */
 export function describeCertificateReason(reason: CertificateReason): string {
   switch (reason.kind) {
     case "missing":
@@ -104,9 +104,9 @@ export function describeCertificateReason(reason: CertificateReason): string {
     case "not-signed-by-ca":
       return "tls.crt is not signed by ca.crt"
     case "not-for-servers":
-      return "tls.crt is not meant for servers"
+      return "the extended key usage of tls.crt does not allow server authentication"
     case "wrong-name":
-      return `tls.crt is not for ${reason.dnsName}`
+      return `tls.crt is not valid for the DNS name ${reason.dnsName}`
     default:
       return reason satisfies never
   }

@@ -12,7 +12,7 @@ export type AccessResult =
   /** The check could not be completed. `reason` is only for the log, because it may reveal details of the cluster. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
-/** The rule to enforce: the right to `get` a non-resource URL such as `/metrics`, or one user and audience. */
+/** Defines who is allowed: every user who may `get` a non-resource URL such as `/metrics`, or one specific user. */
 export type AccessOptions = {
   readonly cluster: Cluster
   readonly time?: ClientClock
@@ -153,7 +153,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
   return { check, counts: () => ({ ...counts, entries: cache.size }) }
 }
 
-// MetalLB's plain manifests lack the right to create reviews. The reason then shows that.
+// `reason` is the API server's message. It shows, for example, that RBAC does not allow creating TokenReviews.
 const toUnavailableResult = (description: string, { message }: ApiFailure): AccessResult => ({
   kind: "unavailable",
   text: `${description} failed`,

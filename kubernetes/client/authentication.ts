@@ -15,8 +15,9 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
     if (thrown instanceof SyntaxError || thrown instanceof TypeError) return `${plugin} printed no ExecCredential`
     return `${plugin} failed: ${getFirstLine(message) || "no error output"}`
   }
-  if (path !== undefined) return `${path} named by the kubeconfig cannot be read (${code})`
-  if (/HTTP protocol is not allowed/.test(message)) return "the kubeconfig's server is plain HTTP"
+  if (path !== undefined) return `${path} is referenced in the kubeconfig but cannot be read (${code})`
+  if (/HTTP protocol is not allowed/.test(message))
+    return "the API server URL in the kubeconfig uses plain HTTP, which is not allowed"
   return `no credentials for user "${user?.name ?? ""}": ${getFirstLine(message)}`
 }
 

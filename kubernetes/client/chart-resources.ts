@@ -35,22 +35,23 @@ interface Resource {
 /** Resources by `Kind name`. */
 type Resources = ReadonlyMap<string, Resource>
 
-/** Marks a generated object. The value is `SECRET/NAME`, so a user's copy under another name is not taken for one. */
+/** Marks an object created from Helm values. The value is `SECRET/NAME`, so that a user's renamed copy does not count as one. */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
 const leaderPollMs = 1_000
 
 /**
- * Creates, updates and deletes the pools, advertisements and peers that the Helm values list. Helm cannot create them in the
- * release that installs their CRDs and webhooks, so the chart passes them in a Secret. The Secret owns them, and Kubernetes
- * deletes them with it. Other objects are never changed. Problems are reported in the log and as Events of the Secret.
+ * Creates, updates and deletes the pools, advertisements and peers that are listed in the Helm values. Helm cannot create these
+ * resources in the release that installs their CRDs, so the chart passes them in a Secret. The Secret is their owner, so
+ * Kubernetes deletes them together with the Secret. Resources from other sources are never changed. Problems are logged, and
+ * recorded as Events on the Secret.
  */
 export class ChartResourceWatcher {
   readonly #options: ChartResourcesOptions
   readonly #collections: ReturnType<typeof configurationCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
-  /** The versions of the Secret and of each resource after our last write. */
+  /** For each resource, its version and the Secret's version at our last write. The write is skipped while both are unchanged. */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
@@ -86,7 +87,7 @@ export class ChartResourceWatcher {
     return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
   }
 
-  /** Returns the problems that the user has to fix, or an API failure that is worth a retry. */
+  /** Applies the resources in the Secret. Returns the problems that the user must fix, or an API failure to retry. */
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined) return ok(["The key resources.json is not a list of resources. Nothing was changed."])
@@ -95,9 +96,10 @@ export class ChartResourceWatcher {
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
     const desired = new Map([...listed].filter(([id]) => !foreign.has(id)))
     const errors = this.#validate(desired, foreign)
-    if (errors.length > 0) return ok(["The values are invalid. Nothing was changed.", ...errors])
+    if (errors.length > 0) return ok(["The resources in the Helm values are invalid. Nothing was changed.", ...errors])
 
-    // Writes come first, so that a renamed advertisement leaves no gap. A renamed pool is rejected until the old one is gone.
+    // Write before deleting, so that renaming an advertisement does not interrupt it. A renamed pool overlaps the old pool, and
+    // is rejected until the old pool is deleted.
     let rejections = await this.#write(secret, desired, existing.value, signal)
     if (!rejections.ok) return rejections
     for (const [id, resource] of existing.value) {
@@ -156,7 +158,7 @@ export class ChartResourceWatcher {
     return ok(resources)
   }
 
-  /** Validates the end state before the first write, so that a typo cannot delete a working pool. */
+  /** Validates the resulting configuration before anything is written, so that a typo cannot delete a working pool. */
   #validate(desired: Resources, foreign: Resources): readonly string[] {
     const errors: string[] = []
     const lists = Object.entries(this.#collections).map(([list, { kind }]) => [

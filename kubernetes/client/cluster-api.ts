@@ -52,7 +52,10 @@ export interface ClusterApiOptions {
   readonly podName?: string
   /** Receives the text of the ConfigMap `bgpextras`, or an empty string. If absent, the ConfigMap is ignored. */
   readonly readExtras?: (text: string) => void
-  /** True for a speaker. To save memory, it gets only LoadBalancer Services and their endpoints, and writes none. */
+  /**
+   * True for a speaker. To save memory, a speaker caches only LoadBalancer Services and their endpoints. It never updates
+   * Services.
+   */
   readonly isSpeaker?: boolean
   readonly log: ClientLog
   readonly time?: ClientClock
@@ -62,7 +65,7 @@ export interface KubernetesClusterApi extends ClusterApi {
   eventCounts(): EventCounts
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
-  /** Maintains the controller's ConfigurationState without reporting a condition. */
+  /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
   /** Returns the counters of each reconciler, by the resource that it writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
@@ -84,7 +87,7 @@ type WrittenResource =
   | "services/status"
 
 interface CachedService extends FencedService {
-  /** The whole object, which a status write sends back. If it is undefined, the writer reads the Service first. */
+  /** The complete Service, which a status update needs. If it is undefined, the Service is fetched before the update. */
   readonly object: JsonObject | undefined
 }
 
@@ -128,7 +131,7 @@ export function createClusterApi(
   const startServiceTopic = () => {
     const serviceInformer = addInformer<CachedService>(serviceCollection, (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
-      // A Service whose type changes is still delivered, so that it does not look deleted.
+      // A speaker ignores Services of other types. A former LoadBalancer Service stays cached, so that it does not look deleted.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
       const facts = toServiceFacts(object)
       const isWritten =
@@ -159,7 +162,7 @@ export function createClusterApi(
     const collections = Object.entries(configurationCollections(namespace))
     const informers = collections.map(([name, collection]) => {
       const keep = createResourceReader(collection, log)
-      // Pools are checked for edits of their status.
+      // Pass each pool to the status writer, which reverts other clients' changes to the pool's status.
       const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
@@ -170,7 +173,7 @@ export function createClusterApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
   const getSecretInformer = once(() => {
-    // Only the speaker reads Secrets, and only the speaker needs `bgpextras`.
+    // Only speakers watch Secrets, so this is also the place to start their watch on the ConfigMap `bgpextras`.
     watchBgpExtras(context, readExtras)
     return addInformer(secretCollection(namespace), createSecretReader())
   })
@@ -189,7 +192,7 @@ export function createClusterApi(
     )
   }
 
-  /** Creates a topic that delivers the whole collection after each change. */
+  /** Watches a collection, and calls `deliver` with all of its objects after each change. */
   const startListTopic = <T>(
     collection: Collection,
     keep: InformerOptions<T>["keep"],

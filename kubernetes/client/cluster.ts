@@ -80,7 +80,7 @@ export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster 
     }
   }
 
-  /** Runs with the caller's signal and the request's timeout. The error states which one ended the request. */
+  /** Calls `run`, and aborts it when the request times out or the caller aborts. The error says which of the two happened. */
   async function withTimeout<T>(
     request: ApiRequest,
     run: (signal: AbortSignal) => Promise<Result<T, ApiFailure>>,

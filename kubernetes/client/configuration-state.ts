@@ -15,8 +15,8 @@ import {
 } from "./writer.ts"
 
 /**
- * Condition types and field managers. They match MetalLB's, so either program can take over the object. Only `frr` is
- * ours.
+ * The condition type and the field manager for each source of a ConfigurationState condition. They match MetalLB's, so that
+ * either program can update the object. MetalLB has no equivalent of `frr`.
  */
 const reporters = {
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
@@ -29,7 +29,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The conditions by reporter. The object is maintained even if there are none. */
+  /** The desired condition from each source. The ConfigurationState is created even if there are no conditions. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 
@@ -52,7 +52,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
     return reconcileOwnedObject(context, { collection, name, labels: desired.labels, writeStatus }, signal)
   }
 
-  /** Writes the conditions by server-side apply, which leaves those of other reporters unchanged. */
+  /** Writes the conditions by server-side apply, which leaves the conditions of other field managers unchanged. */
   async function applyConditions(
     name: string,
     desired: DesiredState,
@@ -117,7 +117,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
-    /** Maintains the controller's object without adding a condition. */
+    /** Ensures that the controller's ConfigurationState exists, without setting a condition in it. */
     keepWithoutReport(): void {
       setDesired("controller", "", new Map())
     },
@@ -130,7 +130,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
 
 const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
-/** Computes the overall result. Only configuration errors make it Invalid, internal errors do not. */
+/** Computes a ConfigurationState's overall result. Configuration errors make it Invalid, but internal errors do not. */
 export function summarizeConditions(conditions: readonly JsonObject[]): {
   readonly result: "Valid" | "Invalid" | "Unknown"
   readonly errorSummary: string

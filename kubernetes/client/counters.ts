@@ -4,7 +4,7 @@ import type { Verb } from "./verbs.ts"
 /** The histogram buckets in seconds, as in Kubernetes' own `rest_client_request_duration_seconds`. */
 const latencyBounds: readonly number[] = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60]
 
-/** Calls to the API server with the same verb, resource and outcome. */
+/** The count and the latency of the API requests that have the same verb, resource and status code. */
 export interface RequestCounter {
   readonly verb: Verb
   readonly resource: string
@@ -15,7 +15,7 @@ export interface RequestCounter {
   readonly seconds: Histogram
 }
 
-/** Creates the request counters. Their keys come from our code and HTTP, so their number is bounded. */
+/** Creates counters of API requests by verb, resource and status code. There are few such combinations, so memory is bounded. */
 export function createRequestCounters(): {
   count(verb: Verb, resource: string, code: string, seconds: number): void
   read(): readonly RequestCounter[]

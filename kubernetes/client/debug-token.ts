@@ -1,11 +1,11 @@
-// Tokens for capture and probes. A user's own credentials are never sent to a node, and may be a client certificate. So the
-// command requests a short-lived token with an audience that only speakers accept.
+// Requests the token that the CLI sends to a speaker for packet capture and network probes. The user's own credentials are never
+// sent to a node. The token is short-lived, and only speakers accept its audience.
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Cluster } from "./cluster.ts"
 import { getObjectAt, asString } from "./json.ts"
 
-/** The audience of tokens for capture and probes. Only speakers accept it. */
+/** The audience of the tokens that authorize packet capture and network probes. Only speakers accept this audience. */
 export const debugAudience = `${apiGroup}/debug`
 
 /** Requests a token for the namespace's `default` ServiceAccount. It is valid for ten minutes, the minimum of Kubernetes. */
@@ -21,5 +21,7 @@ export async function requestDebugToken(
     body: { apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec },
   })
   if (response.ok) return ok(asString(getObjectAt(response.value, "status")["token"]))
-  return err(`Capture and probes need a token of the ServiceAccount ${namespace}/default: ${response.error.message}`)
+  return err(
+    `Cannot get a token for packet capture and probes from the ServiceAccount ${namespace}/default: ${response.error.message}`,
+  )
 }

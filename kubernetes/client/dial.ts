@@ -8,7 +8,10 @@ import { sleep, type ClientClock } from "./time.ts"
 const timeoutMs = 30_000
 /** Delays between attempts while no SYN is answered. kube-proxy picks an API server for each attempt, and may pick a dead one. */
 const synRetriesMs = [100, 100, 100, 100, 200]
-/** Pauses between attempts while no TLS handshake is complete. A TCP proxy accepts connections for a dead backend. */
+/**
+ * Delays between connection attempts while no TLS handshake has completed. A successful TCP connection proves nothing, because a
+ * proxy accepts connections even if its backend is down.
+ */
 const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
 
 /**
@@ -67,7 +70,10 @@ export async function dialTls(
   }
 }
 
-/** Runs after each pause, and returns a cancel function. Pending I/O is read first, so a stalled process does not dial needlessly. */
+/**
+ * Calls `run` after each of the delays, and returns a function that cancels the remaining calls. Pending I/O is handled before
+ * each call, so that a process that was paused sees a completed connection before it opens another.
+ */
 function repeat(pausesMs: readonly number[], run: () => void, time: ClientClock): () => void {
   const cancelled = new AbortController()
   void (async () => {

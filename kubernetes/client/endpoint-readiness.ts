@@ -4,7 +4,7 @@ import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
-/** Selects the EndpointSlices that Kubernetes derives from Pods. It later corrects whatever is written to them here. */
+/** Selects the EndpointSlices that Kubernetes' own controller manages. That controller later corrects any wrong write of ours. */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
 
@@ -16,8 +16,8 @@ interface EndpointUpdate {
 }
 
 /**
- * Sets `ready` and `serving` on the endpoints of these Pods. kube-controller-manager writes the same, but if its leader ran on
- * the dead node, it does so only after 15 to 20 s.
+ * Sets `ready` and `serving` on the endpoints of these Pods. kube-controller-manager makes the same change, but takes 15 to 20 s
+ * if its own leader ran on the failed node.
  */
 export async function setEndpointReadiness(
   cluster: Cluster,
@@ -44,13 +44,13 @@ export async function setEndpointReadiness(
   for (let i = 0; i < patches.length; i += maxParallelWrites) {
     const responses = await Promise.all(patches.slice(i, i + maxParallelWrites).map((patch) => cluster.request(patch)))
     const error = responses.find((response) => !response.ok)?.error
-    // Status 422 means that a `test` operation failed, because the endpoints were reordered.
+    // Status 422 means that a `test` operation of the JSON Patch failed, because the endpoints were reordered.
     if (error) return error.kind === "refused" && error.status === 422 ? { kind: "conflict" } : toReconcileResult(error)
   }
   return { kind: "done", hasWritten: patches.length > 0 }
 }
 
-/** Builds a JSON Patch (RFC 6902). Unlike an update, it does not conflict with another writer of the same values. */
+/** Builds a JSON Patch (RFC 6902) for the Pods' endpoints. Unlike a PUT, it succeeds if another client made the same change. */
 function buildPatch(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
   return asArray(slice["endpoints"]).flatMap((endpoint, index) => {
     const uid = asString(getObjectAt(endpoint, "targetRef")["uid"])

@@ -77,7 +77,7 @@ const attempts = 6
 export function createEventRecorder(cluster: Cluster, time: ClientClock): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
-  // Events of one object always use the same lane, which keeps their order.
+  // Each lane is a queue that sends one Event at a time. The Events of one object share a lane, so they stay in order.
   const lanes: Lane[] = Array.from({ length: laneCount }, () => ({ queue: [], sending: undefined }))
   let waiting = 0
   const stopped = new AbortController()
@@ -108,7 +108,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
     const series = seriesByIdentity.get(identity) ?? startSeries(event, last)
     series.count++
     setMostRecent(seriesByIdentity, identity, series, rememberedEvents)
-    // A suppressed Event still raises the count that the next one carries.
+    // A rate-limited Event is not sent, but it is included in the `count` of the next identical Event.
     if (!takeObjectToken(`${event.component}\0${object}`)) counts.suppressed++
     else if (waiting >= queueLimit) counts.lost++
     else {
@@ -142,7 +142,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Cleared synchronously, so that the next Event starts a new sender.
+    // Clear this without awaiting anything first, so that the next queued Event restarts the send loop.
     lane.sending = undefined
   }
 

@@ -15,8 +15,9 @@ export function watchBgpExtras(context: WriterContext, read: ((text: string) => 
     changed(key, text) {
       if (read !== undefined) {
         if (informer.isListed) read(text ?? "")
-        // MetalLB logs this too, because raw configuration can break every session.
-        if (text) log.info(`ConfigMap ${key} is added to the configuration of FRR; this is not supported`)
+        // MetalLB logs a similar message, because raw FRR configuration can break every BGP session.
+        if (text)
+          log.info(`ConfigMap ${key} is appended to the FRR configuration; use raw FRR configuration at your own risk`)
         return
       }
       if (text !== undefined && text.trim() !== "")

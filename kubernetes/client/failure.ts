@@ -5,7 +5,7 @@ import { isObject, getObjectAt, parseJson, asString } from "./json.ts"
 export type ApiFailure =
   /** There was no response, or a malformed one. */
   | { readonly kind: "unreachable"; readonly message: string }
-  /** An error status. `reason` is that of the Status object: `NotFound`, `Conflict`, `Forbidden`. */
+  /** The server responded with an error. `reason` comes from the Status object, such as `NotFound` or `Conflict`. */
   | {
       readonly kind: "refused"
       readonly status: number
@@ -43,7 +43,7 @@ function formatTransportError(server: string, thrown: unknown): string {
       return `the connection to ${server} broke`
     default:
       if (/CERT|SELF_SIGNED|UNABLE_TO_|ERR_TLS|ERR_SSL/.test(code)) return `${server} cannot be trusted: ${message}`
-      if (code.startsWith("HPE_")) return `${server} does not answer in HTTP`
+      if (code.startsWith("HPE_")) return `${server} sent a response that is not valid HTTP`
       return `the request to ${server} failed: ${message}`
   }
 }

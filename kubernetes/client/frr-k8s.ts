@@ -21,8 +21,8 @@ const maxDebounceMs = 3_000
 const crdRetryMs = 90_000
 
 /**
- * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. Watches start only when the object
- * exists. `context.namespace` is the one in which frr-k8s reads FRRConfigurations.
+ * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. The status is watched only once the
+ * FRRConfiguration exists. `context.namespace` is the namespace from which frr-k8s reads FRRConfigurations.
  */
 export function createFrrK8sHost(
   nodeName: string,
@@ -36,11 +36,11 @@ export function createFrrK8sHost(
   /** The speaker's latest spec. It becomes `desired` after the debounce time. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
-  /** The running debounce of changes that are not in `desired` yet. */
+  /** The pending debounce timer. It runs while `wanted` has changes that were not yet copied to `desired`. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
   let writtenAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
-  /** The API server's reason for rejecting the object. */
+  /** The API server's reason for rejecting this node's FRRConfiguration. */
   let refusal: string | undefined
   /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `problem`. */
   let conflicts: { readonly problem: string; readonly names: readonly string[] } | undefined
@@ -111,7 +111,7 @@ export function createFrrK8sHost(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Find the conflicting objects first, so that only one Event is recorded.
+    // Look up the conflicting FRRConfigurations before reporting the problem, so that it causes one Event and not two.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
@@ -126,7 +126,7 @@ export function createFrrK8sHost(
     for (const listener of listeners) listener(status)
   }
 
-  /** Lists the conflicting objects, because frr-k8s does not name them. */
+  /** Finds the FRRConfigurations that conflict with ours, because the error from frr-k8s does not name them. */
   async function findConflicts(problem: string): Promise<void> {
     conflicts = { problem, names: [] }
     const listed = await cluster.request({ verb: "list", path, resource })
@@ -202,7 +202,7 @@ interface SessionState {
 function parseSessionState(object: JsonObject): SessionState | undefined {
   const { peer, vrf, bgpStatus, bfdStatus } = getObjectAt(object, "status")
   const name = asString(peer)
-  // frr-k8s writes the status shortly after it creates the object.
+  // The status is still empty, because frr-k8s writes it shortly after it creates the object.
   if (name === "") return undefined
   const neighbor = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
   return {

@@ -14,7 +14,7 @@ export interface Credentials {
 }
 
 export interface ConnectionPool {
-  /** Resolves when the response headers arrive. Rejects with the system's error. */
+  /** Sends a request, and resolves when the response headers arrive. Rejects with Node's network or TLS error. */
   send(request: HttpRequest, credentials: Credentials): Promise<HttpResponse>
   /** Starts a health check of the HTTP/2 connection, if there is one. */
   check(): void

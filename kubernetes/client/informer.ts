@@ -65,7 +65,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
         isCrdMissing = true
         if (hasWarnedOfCrd) return
         hasWarnedOfCrd = true
-        const install = installedBy === undefined ? "apply deploy/crds" : `install ${installedBy}`
+        const install = installedBy === undefined ? "apply the manifests in deploy/crds" : `install ${installedBy}`
         log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, { resource })
       },
       unwatchable(reason) {

@@ -38,7 +38,7 @@ export function loadKubeconfigLogin(
   })
 }
 
-/** Forwards a port with the Pod's ServiceAccount. */
+/** Opens a port-forward connection, and authenticates with the ServiceAccount of the Pod in which this process runs. */
 export function forwardFromPod(root: string, time: ClientClock, podPort: PodPort): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
@@ -102,7 +102,7 @@ function readConfig(file: string): Result<KubeConfig, string> {
     config.makePathsAbsolute(path.dirname(file))
     return ok(config)
   } catch (thrown) {
-    // The library's own YAML parser quotes the source in its messages; its other errors name a field.
+    // Hide YAML syntax errors, because they quote the kubeconfig, which contains secrets. Other errors only name a field.
     const reason = thrown instanceof Error && thrown.name !== "YAMLException" ? thrown.message : "cannot be understood"
     return err(`kubeconfig ${file}: ${reason}`)
   }
@@ -122,7 +122,7 @@ function chooseContext(config: KubeConfig, contextName: string | undefined, from
     return err(`${from}: context "${name}" names user "${context.user}", which does not exist`)
   if (!URL.canParse(cluster.server))
     return err(`${from}: server "${cluster.server}" of cluster "${cluster.name}" is not a URL`)
-  // The library requires this setting for plain HTTP.
+  // The Kubernetes client library rejects an `http:` URL unless `skipTLSVerify` is set.
   if (cluster.server.startsWith("http:")) Object.assign(cluster, { skipTLSVerify: true })
   return ok(undefined)
 }

@@ -37,7 +37,7 @@ export interface ElectionHandlers {
 interface Observed {
   readonly lease: JsonObject
   readonly record: LeaseRecord
-  /** When we first saw this record, on our clock. */
+  /** The time at which this process first saw this Lease record, on its monotonic clock. */
   readonly sinceMs: number
 }
 
@@ -75,7 +75,7 @@ class Election {
   #observed: Observed | undefined
   #isLeader = false
   #deadlineMs = 0
-  /** The result of the `stopped` handler, once it was called for the current term. */
+  /** Resolves when the `stopped` handler has finished. Undefined until that handler is called for the current term. */
   #draining: Promise<void> | undefined
   #isDrained = false
   #lastLoggedError = ""
@@ -116,7 +116,9 @@ class Election {
     return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
   }
 
-  /** Steps down, waits for the work to end, and releases the Lease so that another candidate takes it at once. */
+  /**
+   * Gives up leadership, waits for the `stopped` handler, and releases the Lease so that another candidate can take it at once.
+   */
   async stop(): Promise<void> {
     this.#stopping.abort()
     if (this.#isLeader) this.#stepDown("stopped")
@@ -154,7 +156,7 @@ class Election {
     return undefined
   }
 
-  /** Renews the Lease until it is lost, or until the work has ended after `stop`. */
+  /** Renews the Lease until leadership is lost, or until `stop` was called and the `stopped` handler has finished. */
   async #renew(): Promise<void> {
     const { renewDeadlineMs } = this.#options
     const lost = new AbortController()
@@ -187,7 +189,7 @@ class Election {
     cancelDeadline()
   }
 
-  /** Waits for one retry period. Returns early on `stop`, and again when the work has ended. */
+  /** Waits for one retry period. Returns early when `stop` is called, or when the `stopped` handler finishes. */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
@@ -206,11 +208,11 @@ class Election {
     try {
       await handler()
     } catch (error) {
-      this.#log.error("a handler of the leader election failed", { error })
+      this.#log.error("the callback for gaining or losing leadership threw an error", { error })
     }
   }
 
-  /** Tracks denials, and logs each new error once. */
+  /** Records since when RBAC has denied access to the Lease, and logs each new error once. */
   #record(attempt: Attempt): void {
     const error = attempt.kind === "failed" ? attempt.error : undefined
     if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
@@ -266,7 +268,10 @@ class Election {
     await this.#request("update", { ...lease, spec: buildReleasedLeaseSpec(record.spec, this.#time.wallMs()) })
   }
 
-  /** Sends a request, and remembers the Lease in the response. The timeout leaves time for a second request before the deadline. */
+  /**
+   * Sends a request for the Lease, and stores the returned Lease. The timeout leaves time for one retry before the renew
+   * deadline.
+   */
   async #request(
     verb: "get" | "create" | "update",
     body: unknown,

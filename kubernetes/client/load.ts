@@ -38,7 +38,7 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
 
 interface FoundLogin {
   readonly login: ClusterLogin
-  /** The source of the login, for error messages. */
+  /** Where the credentials came from, such as a kubeconfig path. Used in error messages. */
   readonly from: string
 }
 

@@ -28,7 +28,7 @@ export async function ensureMemberlistSecret(
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secretCollection(namespace)
 
-  // Read the Secret with a list request, because that is the verb that a role restricted to this Secret grants.
+  // Use a list request, because the role for this Secret grants `list` but may not grant `get`.
   const query = { fieldSelector: `metadata.name=${name}` }
   const listed = await requestWithRetries({ verb: "list", path, resource, query })
   if (!listed.ok) return fail("read", listed.error)

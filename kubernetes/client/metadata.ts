@@ -20,7 +20,7 @@ export interface OwnerReference {
   readonly uid: string
 }
 
-/** Returns the owner references with `owner` as the only Pod, or undefined if no change is needed. */
+/** Returns the owner references with `owner` in place of any other owning Pod, or undefined if no change is needed. */
 export function withOwnerReference(
   present: unknown,
   owner: OwnerReference | undefined,

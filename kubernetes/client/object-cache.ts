@@ -5,7 +5,7 @@ import { getUid } from "./metadata.ts"
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
   readonly values: ReadonlyMap<string, T>
-  /** Converts an object for `replace`, without changing the cache. */
+  /** Converts an API object to an entry that can be passed to `replace`. Does not change the cache. */
   convert(key: string, object: JsonObject): CacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
   replace(entries: ReadonlyMap<string, CacheEntry<T>>): void
@@ -13,15 +13,15 @@ export interface ObjectCache<T> {
   remove(key: string): void
 }
 
-/** A converted object. `value` is undefined if the object is ignored. */
+/** The UID of an API object and the value that is cached for it. `value` is undefined if the cache ignores the object. */
 export interface CacheEntry<T> {
   readonly uid: string
   readonly value: T | undefined
 }
 
 /**
- * Creates an empty cache that calls `changed` only for real differences. `keep` converts an object, or returns
- * undefined to ignore it.
+ * Creates an empty cache. `keep` converts an API object to the cached value, or returns undefined to ignore the object. `changed`
+ * is called only if a cached value changes.
  */
 export function createObjectCache<T>(
   keep: (object: JsonObject, previous: T | undefined) => T | undefined,
@@ -63,7 +63,7 @@ export function createObjectCache<T>(
   }
 }
 
-/** Drops `managedFields`, which is often larger than the rest. Only the owners of a Service's addresses are kept. */
+/** Removes `managedFields` to save memory. Keeps only the entries that own a Service's `status.loadBalancer`. */
 function withoutManagedFields(object: JsonObject): JsonObject {
   const { managedFields, ...metadata } = getObjectAt(object, "metadata")
   const kept = asArray(managedFields).filter((entry) => "f:loadBalancer" in getObjectAt(entry, "fieldsV1", "f:status"))

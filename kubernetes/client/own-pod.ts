@@ -9,7 +9,7 @@ type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 /** Returns an owner reference to this Pod, or undefined outside a Pod. */
 export type PodOwnerLookup = (signal: AbortSignal) => Promise<OwnerResult>
 
-/** Reads the Pod on first use, and caches a successful result. */
+/** Returns a function that looks up the owner reference to this process's Pod. A successful result is cached. */
 export function createPodOwnerLookup(
   cluster: Cluster,
   namespace: string,

@@ -62,12 +62,12 @@ export function loadPlainLogin(file: string, contextName: string | undefined): C
     loadCredentials: async () => read(),
     describeFailure(thrown) {
       const { code, path: at } = thrown as { readonly code?: string; readonly path?: string }
-      return `${at ?? file} named by the kubeconfig cannot be read (${code ?? "unknown error"})`
+      return `${at ?? file} is referenced in the kubeconfig but cannot be read (${code ?? "unknown error"})`
     },
     async forward(time, at) {
       const { loadKubeconfigLogin } = await import("./kubeconfig.ts")
       const login = loadKubeconfigLogin([file], contextName)
-      // The file was valid when this login was created.
+      // This is unexpected, because the same kubeconfig was loaded successfully before.
       if (!login.ok) throw new Error(login.error)
       return login.value.forward(time, at)
     },

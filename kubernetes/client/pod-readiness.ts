@@ -13,12 +13,12 @@ export const deadNodeReason = "TroupeNodeIsDead"
 
 const maxParallelWrites = 16
 /**
- * The pause between updating the Pods behind LoadBalancer Services and the other Pods. Kubernetes writes several
- * EndpointSlices at once, so without it a later Pod could reach kube-proxy first.
+ * The delay between updating the Pods behind LoadBalancer Services and updating all other Pods. It ensures that kube-proxy sees
+ * the endpoint changes of LoadBalancer Services first.
  */
 const headStartMs = 250
 
-/** The fields of a Service that are needed for fencing: removing the Pods of a dead node from its endpoints. */
+/** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
 export interface FencedService {
   readonly facts: ServiceFacts
   readonly publishNotReadyAddresses: boolean
@@ -58,13 +58,13 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Pause even if nothing was written, because another controller may just have written these Pods.
+    // Wait even if we wrote nothing, because another controller may have just updated the Pods behind LoadBalancer Services.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // A lasting error, such as a missing right, is not retried: its back-off would delay the next change of the Pods.
+    // Do not retry a permanent error, such as a missing permission. The back-off would delay the next readiness change.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
@@ -149,7 +149,7 @@ function markNotReady(pod: JsonObject): JsonObject | undefined {
   }
 }
 
-/** Reverts only our own condition, and only if the containers are ready. */
+/** Returns a true `Ready` condition, but only if Troupe marked the Pod as not ready and its containers are ready. */
 function restoreReady(pod: JsonObject): JsonObject | undefined {
   if (findCondition(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
   if (findCondition(pod, "ContainersReady")?.["status"] !== "True") return undefined

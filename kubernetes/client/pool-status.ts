@@ -28,7 +28,7 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
       hasExactIntegers: true,
       signal,
     })
-    // If a deleted pool is recreated, the watch requeues it.
+    // A deleted pool needs no retry. If the pool is recreated, the watch requeues it.
     if (!fetched.ok)
       return isNotFound(fetched.error) ? { kind: "done", hasWritten: false } : toReconcileResult(fetched.error)
     const pool = getObjectAt(fetched.value)
@@ -51,8 +51,8 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
       reconciler.enqueue(status.name)
     },
     /**
-     * Requeues a pool whose watched status differs. Watched numbers are rounded above 2⁵³, so tiny differences go
-     * unnoticed.
+     * Requeues a pool if its status in a watch event differs from the desired status. Counters above 2⁵³ are rounded in watch
+     * events, so small differences between such counters are not detected.
      */
     observe(pool: JsonObject): void {
       const name = getName(pool)

@@ -31,11 +31,13 @@ export async function forwardPort(
   output.on("error", () => undefined)
   const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),
-    // The library's error event; its message names the status and no credential.
+    // The client library rejects with a WebSocket error event. Its message contains the HTTP status, but no credentials.
     (thrown: unknown) =>
       getMessage(thrown).endsWith(" 403")
         ? err(
-            toUnreachableFailure(`you may not forward ports to Pods of ${namespace} (right: create pods/portforward)`),
+            toUnreachableFailure(
+              `you may not forward ports to Pods of ${namespace} (missing permission: create pods/portforward)`,
+            ),
           )
         : fail(getMessage(thrown)),
   )

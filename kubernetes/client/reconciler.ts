@@ -55,17 +55,17 @@ export interface ReconcilerOptions {
 /** The back-off state of a key. */
 interface BackOffState {
   failures: number
-  /** Consecutive writes that only repaired another writer's change. */
+  /** The number of consecutive writes that only reverted another client's change. */
   restored: number
   lastRestoredMs: number
   /** End of the back-off after failures. */
   failedUntilMs: number
-  /** End of the back-off after repeated repairs. */
+  /** The end of the back-off that starts when another client keeps overwriting our writes. */
   undoneUntilMs: number
 }
 
 const maxBackOffKeys = 10_000
-// How often in a row another writer's change is reverted at once. Each further time doubles the delay.
+// How many times in a row another client's change is reverted without delay. After that, the delay doubles each time.
 const freeRestores = 8
 const quietMs = 60_000
 const maxPermanentBackoffMs = 300_000
@@ -111,7 +111,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   function requeueAfter(key: string, delayMs: number): void {
     const atMs = time.monotonicMs() + delayMs
     const before = delayed.get(key)
-    // The earlier of two scheduled times wins.
+    // If the key is already scheduled, keep the earlier time.
     if (ready.has(key) || (before !== undefined && before.atMs <= atMs)) return
     before?.cancel()
     const cancel = time.after(delayMs, () => {
@@ -240,7 +240,7 @@ function toWorkResult(result: ReconcileResult): WorkResult {
 /** Converts a failed request to a reconcile result. */
 export function toReconcileResult(error: ApiFailure): ReconcileResult {
   if (error.kind === "unreachable") return { kind: "failed", reason: error.message, isPermanent: false }
-  // A missing CRD also gives 404, and its watch logs that.
+  // A 404 can also mean that the CRD is missing. The informer logs that case.
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
   const isPermanent = status < 500 && status !== 408 && status !== 429

@@ -61,12 +61,12 @@ export class Reflector<T> {
   /** The resourceVersion at which the next watch starts. Undefined if a list is needed first. */
   #resourceVersion: string | undefined
   #listedMs: number | undefined
-  /** False after a continue token expired: the next list is read in one piece. */
+  /** False after a continue token has expired. The next list is then requested without pagination. */
   #isPaginated = true
   /** True if a watch has been accepted, and none has been forbidden since. */
   #mayWatch = false
   #failures = 0
-  /** Callers of `relist` whose list has not started yet. */
+  /** The callbacks of `relist` calls that wait for the next list to start. */
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
 
@@ -122,7 +122,7 @@ export class Reflector<T> {
       }
       case "missing":
         on.connected()
-        // If the CRD is deleted later, the watch has already delivered the deletion of each object.
+        // Report an empty list only the first time. If a CRD is deleted later, the watch reports the deletion of each object.
         if (this.#listedMs === undefined) on.listed()
         on.missing()
         this.#resourceVersion = undefined
@@ -225,13 +225,13 @@ export class Reflector<T> {
   }
 
   #handleWatchFailure(error: ApiFailure): Outcome {
-    // etcd may be restored during an outage, and its revision may pass ours before we reconnect. Only a list is safe then.
-    // 504 is "Too large resource version".
+    // Relist after an outage, because etcd may have been restored from a backup, which makes our resourceVersion meaningless.
+    // Also relist after 504, which means "Too large resource version".
     if (error.kind === "unreachable" || error.status === 504) this.#resourceVersion = undefined
     else if (error.status === 403) {
-      // MetalLB's roles allow some lists without the watch.
+      // For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
       if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
-      // A starting API server forbids everything until it has loaded the roles. A list shows whether that is the cause.
+      // A starting API server denies every request until it has loaded the RBAC roles. Relist to find out if that is the cause.
       this.#mayWatch = false
       this.#resourceVersion = undefined
     }
@@ -239,8 +239,9 @@ export class Reflector<T> {
   }
 
   /**
-   * Relists if the server's resourceVersion is below ours, as after a restore of etcd. The server accepts a watch from a future
-   * version, and sends nothing. This runs beside the watch, because a consistent read blocks while etcd elects a leader.
+   * Relists if the server's resourceVersion is lower than ours, as after etcd is restored from a backup. The watch cannot detect
+   * this, because it would just receive no events. The check runs concurrently with the watch, because it can block while etcd
+   * elects a leader.
    */
   async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures++) {
@@ -275,7 +276,7 @@ export class Reflector<T> {
       }
       return { kind: "ended", isHealthy: isHealthy() }
     } catch (error) {
-      // In both cases the watch resumes at once, and no event is lost.
+      // We aborted the watch or replaced its connection. It resumes at once from the last resourceVersion, so no event is lost.
       if (watch.signal.aborted || isFailoverError(error)) return { kind: "ended", isHealthy: true }
       return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
@@ -284,7 +285,7 @@ export class Reflector<T> {
     }
   }
 
-  /** Returns an outcome if the event ends the watch. */
+  /** Applies a watch event to the cache. Returns an outcome only if the event ends the watch. */
   #applyEvent(event: unknown): Outcome | undefined {
     const failMalformed = () => this.#fail("the API server sent a malformed watch event")
     if (!isObject(event)) return failMalformed()

@@ -20,7 +20,7 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
       const { code, path } = thrown as { readonly code?: string; readonly path?: string }
       return `${path ?? "the service account's files"} cannot be read (${code ?? "unknown error"})`
     },
-    // Imported on demand, because only commands need this large library.
+    // Import the large Kubernetes client library on demand, because only CLI commands forward ports.
     forward: async (time, podPort) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, podPort),
   }
 }

@@ -3,7 +3,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
 import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
-/** This file plans the writes of ServiceL2Status and ServiceBGPStatus objects. */
+/** Selects between ServiceL2Status (`layer2`) and ServiceBGPStatus (`bgp`). */
 
 export type ServiceStatusKind = DesiredServiceStatuses["kind"]
 
@@ -18,7 +18,7 @@ export interface StatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node that the object's labels name. `service` comes from the labels too. */
+  /** The node name from the object's labels. `service` also comes from the labels. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -27,7 +27,7 @@ export interface StatusObject {
 
 export interface StatusPlan {
   readonly delete: readonly StatusObject[]
-  /** The object to keep. Undefined if one must be created, or none is desired. */
+  /** The existing object to keep. Undefined if a new object must be created, or if no object is needed. */
   readonly keep: StatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
@@ -45,8 +45,8 @@ export interface DesiredStatusObject {
 }
 
 /**
- * Plans the writes for one Service. The layer 2 announcer also deletes the objects of other nodes. Otherwise each node
- * manages only its own.
+ * Plans the writes to the ServiceL2Status or ServiceBGPStatus objects of one Service. Each node manages only its own objects,
+ * except that the node that announces in layer 2 mode also deletes the objects of other nodes.
  */
 export function planStatus(
   desired: DesiredStatusObject,
@@ -55,7 +55,7 @@ export function planStatus(
 ): StatusPlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // Node and Service are immutable, so an object with wrong values is replaced.
+  // The node and the Service in the status are immutable, so an object with the wrong ones must be replaced.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best
@@ -94,7 +94,7 @@ export function buildStatusFields({ kind, nodeName, service, list = [] }: Desire
   return { node: nodeName, serviceName, serviceNamespace, ...more }
 }
 
-/** Parses a status object. Returns undefined if one of its three labels is missing. */
+/** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
 export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): StatusObject | undefined {
   const metadata = getObjectAt(object, "metadata")
   const labels = asStringMap(metadata["labels"])

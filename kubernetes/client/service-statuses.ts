@@ -33,8 +33,8 @@ const kinds = {
 const watchLagMs = 10_000
 
 /**
- * Reconciles the status objects of the Services that this node announces. Results of our own writes override the cache
- * until the watch catches up, which avoids duplicate writes.
+ * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. To avoid duplicate writes,
+ * the result of a write is used in place of the cached object until the watch delivers it.
  */
 export function createServiceStatusWriter(kind: ServiceStatusKind, context: WriterContext) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
@@ -123,7 +123,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       object = rememberWritten(wanted.service, owned.value)
     }
     if (object === undefined || !(plan.shouldCreate || plan.shouldWriteStatus)) return ok(undefined)
-    // A create ignores the status, so it needs a second request.
+    // The API server ignores `status` when it creates an object, so the status needs its own request.
     const patched = await send({
       verb: "patch",
       path: `${path}/${object.name}/status`,
@@ -167,7 +167,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
   }
 
   function start(nodeName: string): Informer<StatusObject> {
-    // The layer 2 announcer also deletes stale objects of other nodes, so it watches all.
+    // In layer 2 mode, watch the objects of all nodes, because the announcing node also deletes stale objects of other nodes.
     const labelSelector = kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
@@ -199,7 +199,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     serviceByName.set(name, service)
     objectsByService.set(service, (objectsByService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
     const own = written.get(service)?.get(name)
-    // Our write overrides the cache until the watch delivers that version or a newer one.
+    // Forget the result of our last write once the watch has delivered that version or a newer one.
     if (own && (own.uid !== object.uid || isVersionAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)
@@ -214,7 +214,8 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     reconciler,
     desire(next: DesiredServiceStatuses): void {
       const isFirst = desired === undefined
-      // After `forget`, changes alone would delete the objects of all other Services.
+      // Ignore incremental updates until a full update has arrived. Otherwise the objects of all unlisted Services would be
+      // deleted.
       if (isFirst && next.removed !== undefined) return
       const services = desired?.services ?? new Map<ServiceKey, readonly string[]>()
       desired = { nodeName: next.nodeName, services }

@@ -105,7 +105,7 @@ export function createSessionStateWriter(context: WriterContext) {
 
 const getNameFromKey = (key: string): string => key.slice(key.indexOf("/") + 1)
 
-/** Returns `node.peer`. Adds a hash if that is too long or ambiguous. */
+/** Returns the object name `<node>.<peer>`. Appends a hash if the name is too long or the peer name contains a dot. */
 function buildObjectName(node: string, peer: string): string {
   const plain = `${node}.${peer}`
   if (plain.length <= 253 && !peer.includes(".")) return plain

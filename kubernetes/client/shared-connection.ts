@@ -45,7 +45,7 @@ export class SharedConnection {
     this.#time = time
   }
 
-  /** Sends a request. Returns undefined if the server lacks HTTP/2. Rejects with the system's error. */
+  /** Sends a request. Returns undefined if the server does not support HTTP/2. Rejects with Node's network or TLS error. */
   async send(request: HttpRequest, headers: OutgoingHttpHeaders): Promise<HttpResponse | undefined> {
     for (let repeats = 0; ; repeats++) {
       const session = await rejectOnAbort(request.signal, this.#getUsableSession())
@@ -74,7 +74,7 @@ export class SharedConnection {
   async #check(session: Session): Promise<void> {
     const { bytesRead } = session.socket
     const acknowledged = session.probe()
-    // The acknowledgement can queue behind a long response.
+    // Any received data shows that the server is alive, because a long response can delay the PING acknowledgement.
     const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
     await sleep(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
     // If this process was stalled, the acknowledgement may still be unread.
@@ -87,7 +87,7 @@ export class SharedConnection {
         this.retire()
         this.#current = Promise.resolve(this.#open(socket))
       },
-      // No server answers. The old connection may still recover, and the next check dials again.
+      // The new connection failed too. Keep the old one, which may recover. The next health check tries again.
       () => undefined,
     )
     await this.#failover
@@ -231,7 +231,7 @@ function wasNotProcessed(error: unknown): boolean {
 export const isFailoverError = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const createFailoverError = (): Error =>
-  Object.assign(new Error("the unresponsive connection was replaced"), { code: "FAILOVER" })
+  Object.assign(new Error("the connection to the API server stopped responding and was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const createRefusedError = (): Error =>
   Object.assign(new Error("the server did not process the request"), { code: notProcessed })

@@ -6,7 +6,10 @@ import { sendHedged } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
 import type { WriterContext } from "./writer.ts"
 
-/** Creates a writer for a report object that is named after this node. With `isUrgent`, a hanging write is repeated. */
+/**
+ * Creates a writer for a speaker's report, such as a ServiceReport. The object has the name of the node. If `isUrgent` is true, a
+ * slow write is sent again without waiting for its response.
+ */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: Collection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
@@ -41,7 +44,11 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response
     if (isNotFound(error))
-      return { kind: "failed", reason: `the cluster has no CRD for ${kind}; apply deploy/crds`, isPermanent: true }
+      return {
+        kind: "failed",
+        reason: `the cluster has no CRD for ${kind}; apply the manifests in deploy/crds`,
+        isPermanent: true,
+      }
     return toReconcileResult(error)
   }
 

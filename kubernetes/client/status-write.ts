@@ -9,15 +9,15 @@ import { isVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
- * Writes a Service's addresses and annotations with one PUT on `services/status`, guarded by the resourceVersion of the
- * decision. The controller has no right to update `services` itself.
+ * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
+ * `services`. The PUT fails if the Service has changed since the addresses were chosen.
  */
 export function createStatusWriter(
   cluster: Cluster,
   time: ClientClock,
   getCached: (key: string) => JsonObject | undefined,
 ) {
-  // Results of our own writes, until the watch catches up.
+  // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
   const written = new Map<string, JsonObject>()
 
   async function write(desired: ServiceStatusWrite): Promise<WriteOutcome> {
@@ -37,7 +37,7 @@ export function createStatusWriter(
     })
     if (!response.ok) return toWriteOutcome(response.error)
     if (!isObject(response.value)) return { kind: "failed", message: "the API server's response is not a Service" }
-    // Keep the result until the watch delivers this version or a newer one, which it may already have done.
+    // Remember the updated Service, unless the watch has already delivered this version or a newer one.
     const cached = getCached(key)
     if (
       cached !== undefined &&
@@ -65,14 +65,14 @@ export function createStatusWriter(
   return {
     write,
     getNewest,
-    /** Sets conditions on the object from `getNewest`, and changes nothing else. */
+    /** Updates only the conditions of a Service. `service` must be the result of `getNewest`. */
     writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
       put(key, withStatusFields(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
     /** Handles a watch event. `object` is undefined if the Service was deleted. */
     observe(key: string, object: JsonObject | undefined): void {
       const own = written.get(key)
       if (own === undefined) return
-      // Our write overrides the cache until the watch delivers that version or a newer one.
+      // Forget the result of our last write once the watch has delivered that version or a newer one.
       if (
         object === undefined ||
         getUid(object) !== getUid(own) ||

@@ -4,7 +4,7 @@ import type { EndpointSliceFacts } from "./facts/endpoints.ts"
 import type { InformerConnection, Informer } from "./informer.ts"
 import type { ClientClock } from "./time.ts"
 
-/** A stream of notifications: the current state on subscription, then every change. */
+/** A subscribable view of watched Kubernetes objects. A subscriber gets the current state, and then every change. */
 export interface WatchTopic {
   isReady(): boolean
   getConnections(): readonly InformerConnection[]
@@ -22,7 +22,7 @@ export interface TopicListener {
   onConnectionChange(): void
 }
 
-/** Creates a topic with one notification per object. */
+/** Creates a `WatchTopic` that sends a separate notification for each object of the informer. */
 export function createObjectTopic<T>(
   informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => TopicNotification,
@@ -42,14 +42,14 @@ export function createObjectTopic<T>(
 }
 
 /**
- * Creates a topic that merges the EndpointSlices of each Service. With `services`, it covers only the Services in that
- * informer.
+ * Creates a `WatchTopic` that notifies about each Service's endpoints, merged from all of its EndpointSlices. If `services` is
+ * set, only the Services in that informer are included.
  */
 export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): WatchTopic {
   const slicesByService = new Map<ServiceKey, Set<string>>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
-  /** Services whose endpoints were delivered. Their changes are delivered until the last slice is deleted. */
+  /** The Services whose endpoints were sent to subscribers. Updates follow until the Service's last EndpointSlice is deleted. */
   const published = new Set<ServiceKey>()
   const topic: WatchTopic = {
     isReady: () => informer.isListed,
@@ -113,7 +113,9 @@ export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, ser
 // Debounce time. One `kubectl apply` reaches several watches within milliseconds.
 const burstMs = 25
 
-/** Creates a debounced topic that delivers a full snapshot, once all informers are listed. */
+/**
+ * Creates a `WatchTopic` that sends the complete state after changes, debounced. It waits for the first list of every informer.
+ */
 export function createSnapshotTopic(
   informers: readonly Informer<unknown>[],
   toNotification: () => TopicNotification,
@@ -148,7 +150,7 @@ export function createSnapshotTopic(
       },
       connection: () => notifyConnectionChange(topic),
     })
-  // Another topic may have started these informers already.
+  // The informers are shared, so they may have completed their first list already.
   if (areAllListed()) latest = toNotification()
   return topic
 }

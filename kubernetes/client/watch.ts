@@ -3,8 +3,8 @@ import type { ClientLog } from "./log.ts"
 import type { TopicNotification, WatchTopic } from "./topics.ts"
 
 /**
- * Subscribes to topics: delivers the current state, then `synced`, then every change. No handler is called
- * synchronously, or after `stop`.
+ * Subscribes to watched objects. The handlers get the current state, then a call of `synced`, and then every change. No handler
+ * is called synchronously, or after `stop`.
  */
 export function subscribeToTopics(
   topics: readonly WatchTopic[],
@@ -22,7 +22,7 @@ export function subscribeToTopics(
     try {
       notification(on)
     } catch (error) {
-      log.error("a handler of cluster changes failed", { error })
+      log.error("a handler of Kubernetes watch events threw an error", { error })
     }
   }
 

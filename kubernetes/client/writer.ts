@@ -11,13 +11,13 @@ import type { PodOwnerLookup } from "./own-pod.ts"
 import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
 import type { ClientClock } from "./time.ts"
 
-/** The dependencies of a writer, which reconciles the objects of one kind. */
+/** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
 export interface WriterContext {
   readonly cluster: Cluster
   /** The namespace of the objects. */
   readonly namespace: string
   readonly getOwnPod: PodOwnerLookup
-  /** Starts an informer that stops with the `ClusterApi`. */
+  /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */
   readonly startInformer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
   readonly log: ClientLog
   readonly time: ClientClock
@@ -29,7 +29,7 @@ export type ObjectResult = Result<JsonObject, ApiFailure>
 /** Sends a request as part of one reconcile, and returns the object in the response. */
 export type SendRequest = (request: Omit<ApiRequest, "signal">) => Promise<ObjectResult>
 
-/** An object that this Pod owns. `spec` is used only to create it. */
+/** Describes an object whose owner is this process's Pod. `spec` is written only when the object is created. */
 interface OwnedObject {
   readonly collection: Collection
   readonly name: string
@@ -79,7 +79,7 @@ export async function reconcileOwnedObject(
   return object.ok ? { kind: "done", hasWritten } : toReconcileResult(object.error)
 }
 
-/** Returns the fields that `reconcileOwnedObject` repairs, without those that change on every write. */
+/** Returns the fields that `reconcileOwnedObject` keeps up to date. Omits fields that change on every write. */
 export function pickReconciledFields(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: object["status"] }

@@ -7,7 +7,7 @@ import type { ResourceKind } from "./kind.ts"
 const status = objectField("The state of the session.", {
   bgpStatus: stringField("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
   bfdStatus: stringField("State of the path: up, down, init, adminDown, or N/A without BFD."),
-  node: stringField("The node whose speaker has the session."),
+  node: stringField("The node whose speaker runs this BGP session."),
   peer: stringField("Address of the peer, or the interface of an unnumbered peer."),
   vrf: stringField("The VRF in which the session runs, if any."),
   peerName: stringField("Name of the BGPPeer."),

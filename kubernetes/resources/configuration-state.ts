@@ -3,14 +3,17 @@ import type { ResourceKind } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectField(
-  "The condition of one reconciler.",
+  "Whether one part of the controller or speaker accepted the configuration.",
   {
-    lastTransitionTime: stringField({ format: "date-time", description: "When this was last reported." }),
+    lastTransitionTime: stringField({
+      format: "date-time",
+      description: "The time at which this condition was last reported.",
+    }),
     message: stringField({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
     observedGeneration: integerField({
       format: "int64",
       minimum: 0,
-      description: "The generation that was observed.",
+      description: "The metadata.generation on which this condition is based.",
     }),
     reason: stringField({
       minLength: 1,
@@ -31,7 +34,7 @@ const condition = objectField(
 
 const status = objectField("Whether the component accepted the configuration.", {
   conditions: arrayField(condition, {
-    description: "One entry for each reconciler of the component.",
+    description: "One condition for each part of the controller or speaker that validates the configuration.",
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),

@@ -2,7 +2,7 @@ import { metallbApiGroup } from "./kind.ts"
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Fields that are identical in both versions. The timers differ, because v1beta1 cannot leave them unset. */
+/** The BGPPeer fields that are identical in v1beta1 and v1beta2. The timers are not, because v1beta1 cannot leave them unset. */
 const shared = [
   "myASN",
   "peerASN",

@@ -1,7 +1,7 @@
 import { objectField, type TypedSchema, stringField } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** The description from which a CRD is generated. */
+/** The description of a custom resource from which its CRD is generated. */
 export interface ResourceKind {
   /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
@@ -24,7 +24,7 @@ export interface ResourceVersion {
   readonly columns: readonly PrinterColumn[]
 }
 
-/** A column of `kubectl get`. `isWide` ones show with `-o wide` only. */
+/** A column in the output of `kubectl get`. If `isWide` is true, the column appears only with `-o wide`. */
 export interface PrinterColumn {
   readonly name: string
   readonly path: string

@@ -11,7 +11,7 @@ const finding = objectField(
     uid: stringField("UID of the Service."),
     reason: enumField({
       description:
-        "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by the witness. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
+        "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by a third node that checks for split brain. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
       enum: [...findingReasons],
     }),
     message: stringField({
@@ -26,7 +26,7 @@ const finding = objectField(
   ["namespace", "name", "uid", "reason", "message"],
 )
 
-/** The schema of a ServiceReport's `spec`. As in a Lease, all fields are in `spec`, so that one write is enough. */
+/** The schema of a ServiceReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
 export const serviceReportSpec = objectField(
   {},
   {

@@ -13,7 +13,7 @@ const identity = {
   serviceNamespace: immutableField("Namespace of the Service."),
 }
 
-const l2Status = objectField("Where the traffic of the Service arrives.", {
+const l2Status = objectField("The node and the interfaces that receive the traffic of the Service.", {
   interfaces: arrayField(
     objectField({}, { name: stringField("Name of the interface.") }),
     "Interfaces that answer for the address. Empty means all interfaces of the node.",
@@ -52,7 +52,7 @@ export const serviceBGPStatusKind: ResourceKind = {
   versions: [
     {
       name: "v1beta1",
-      description: "To which peers a node announces a Service by BGP. Written by speakers.",
+      description: "The BGP peers to which a node announces a Service. Written by speakers.",
       isStorage: true,
       properties: { spec: unusedField(), status: bgpStatus },
       columns: defineColumns("Node"),

@@ -7,27 +7,30 @@ const silent = objectField(
   {},
   {
     node: stringField("Name of the node."),
-    forMilliseconds: integerField({ minimum: 0, description: "How long the node has been silent." }),
+    forMilliseconds: integerField({
+      minimum: 0,
+      description: "How long the node has not answered the reporting speaker.",
+    }),
   },
   ["node", "forMilliseconds"],
 )
 
-/** The schema of a SilentNodeReport's `spec`. As in a Lease, all fields are in `spec`, so that one write is enough. */
+/** The schema of a SilentNodeReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
 export const silentNodeReportSpec = objectField(
   {},
   {
     node: stringField("The node of the reporting speaker."),
     renewTime: stringField({
       format: "date-time",
-      description: "Time of the last report. It is repeated every second while a node is silent.",
+      description: "Time of the last report. The speaker renews it every second while any node does not answer.",
     }),
     silent: arrayField(silent, {
       maxItems: maxSilentNodes,
-      description: "The silent nodes. Empty if all nodes answer.",
+      description: "The nodes that do not answer the reporting speaker. Empty if all nodes answer.",
     }),
     answered: arrayField(stringField(), {
       maxItems: maxSilentNodes,
-      description: "The nodes that answered at the same time.",
+      description: "The nodes that still answer the reporting speaker.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],

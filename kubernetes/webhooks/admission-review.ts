@@ -25,13 +25,14 @@ export function readAdmissionReview(body: unknown): Result<AdmissionRequest, str
   return uid === "" ? err("the AdmissionReview has no request.uid") : ok({ apiVersion, uid, request })
 }
 
-/** Extracts the object to validate. The error names the field and the rule. */
+/** Extracts the object to validate from an admission request. If it violates the schema, the error names the invalid fields. */
 export function readReviewRequest(
   { request }: AdmissionRequest,
   { kind, version }: WebhookRule,
 ): Result<ReviewRequest, string> {
   const operation = asString(request["operation"])
-  if (!operations.includes(operation)) return err(`request.operation ${JSON.stringify(operation)} is not reviewed here`)
+  if (!operations.includes(operation))
+    return err(`request.operation ${JSON.stringify(operation)} is not CREATE, UPDATE or DELETE`)
   const field = operation === "DELETE" ? "oldObject" : "object"
   const object = request[field]
   if (!isObject(object)) return err(`request.${field} is not an object`)

@@ -32,7 +32,7 @@ export async function readExistingResources(
     if (!listed.ok) return err(formatListError(name, needed, collections[name].kind, listed.error))
     found[name] = name === "nodes" ? listed.value.map(toNodeFacts) : toValidFacts(listed.value, collections[name])
   }
-  // The schema check gave each spec the shape of its kind.
+  // The cast is safe, because each spec was validated against the schema of its kind.
   return ok(found as Partial<ConfigurationFacts>)
 }
 

@@ -39,7 +39,7 @@ export interface WebhookOptions {
 }
 
 export interface Webhooks {
-  /** Returns an error response if method, path or content type is wrong, so that the body need not be read. */
+  /** Checks the method, path and content type before the body is read. Returns an error response if one is wrong. */
   refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
@@ -75,7 +75,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
       return await route(request)
     } catch (error) {
       count(request.path, "failed")
-      log.error("a webhook failed: internal error", { webhook: request.path, error })
+      log.error("internal error while handling a webhook request", { webhook: request.path, error })
       return toTextResponse(500, "internal error")
     }
   }
@@ -113,7 +113,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     if (rule === undefined) return convert(parsed, refuse)
     const admission = readAdmissionReview(parsed)
     if (!admission.ok) return refuse(400, admission.error)
-    if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} reviews are already in progress`)
+    if (inFlight >= maxInFlight) return refuse(503, `${maxInFlight} admission reviews are already in progress`)
     inFlight++
     try {
       return toJsonResponse(200, await admit(admission.value, rule))
@@ -126,7 +126,10 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     const read = readReviewRequest(admission, rule)
     if (!read.ok) {
       count(rule.path, "bad-request")
-      log.error("an object under review cannot be read", { webhook: rule.kind.toLowerCase(), error: read.error })
+      log.error("cannot parse the object in an admission request", {
+        webhook: rule.kind.toLowerCase(),
+        error: read.error,
+      })
       return buildAdmissionError(admission, 400, read.error)
     }
     const verdict = await decide(read.value)

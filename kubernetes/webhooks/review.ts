@@ -5,7 +5,7 @@ import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Operation } from "./rules.ts"
 
-/** A write or deletion to validate. The spec has passed the schema check. */
+/** A create, update or delete that the admission webhook must validate. The object has already passed schema validation. */
 export interface ReviewRequest {
   readonly kind: ConfigurationKind
   readonly operation: Operation
@@ -19,7 +19,7 @@ export type ReviewResult =
   /** The request is denied. `text` has one of MetalLB's messages per line, first the one that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
-/** A list in `ConfigurationFacts` that a review may need. */
+/** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
 export type ExistingResourceListName = Exclude<
   keyof ConfigurationFacts,
   "bfdProfiles" | "passwordSecrets" | "namespaces"
@@ -32,7 +32,7 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
 
-/** The lists that each kind is validated together with. Its own list comes first. */
+/** For each kind, the lists of existing resources that its validation needs. The list of the kind itself comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
@@ -41,12 +41,14 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
   BGPPeer: ["peers", "nodes"],
 }
 
-/** Returns an immediate decision, or the lists that `reviewAdmission` needs. */
+/**
+ * Decides an admission request if that needs no other objects. Otherwise returns the resource lists that `reviewAdmission` needs.
+ */
 export function prepareReview(
   { kind, operation, namespace }: ReviewRequest,
   installNamespace: string,
 ): { readonly review: ReviewResult } | { readonly needed: readonly ExistingResourceListName[] } {
-  // Objects in other namespaces are never read, so only their creation is denied.
+  // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
   if (kind === "BFDProfile") return operation === "DELETE" ? { needed: ["peers"] } : { review: allowed }

@@ -4,7 +4,7 @@ import { parseIp } from "../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../json.ts"
 import { getName } from "../metadata.ts"
 
-/** Converts a Node to facts, the fields that Troupe uses. Missing or malformed fields become empty values. */
+/** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */
 export function toNodeFacts(node: JsonObject): NodeFacts {
   const metadata = getObjectAt(node, "metadata")
   const status = getObjectAt(node, "status")
@@ -37,13 +37,13 @@ function readTaints(spec: JsonObject): readonly Taint[] {
   return taints.sort((a, b) => (getSortKey(a) < getSortKey(b) ? -1 : 1))
 }
 
-/** Converts a Namespace to facts. */
+/** Extracts the fields that Troupe uses from a Namespace. */
 export function toNamespaceFacts(namespace: JsonObject): NamespaceFacts {
   const metadata = getObjectAt(namespace, "metadata")
   return { name: asString(metadata["name"]), labels: asStringMap(metadata["labels"]) }
 }
 
-/** Converts a speaker Pod to facts. Returns undefined while it has no IP address. */
+/** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
 export function toSpeakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
   return podIP === "" ? undefined : { name: getName(pod), podIP }

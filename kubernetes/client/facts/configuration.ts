@@ -31,8 +31,8 @@ type Resources = ReturnType<typeof configurationCollections>
 export type ResourceInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
 
 /**
- * Returns the cache converter of a custom resource. An object that violates the schema is logged, and its last valid
- * version stays.
+ * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
+ * the errors and returns the last valid version.
  */
 export function createResourceReader({ kind }: Collection<ConfigurationKind>, log: ClientLog) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
@@ -66,6 +66,6 @@ export function toConfigurationFacts(
   })
 }
 
-/** The cast is safe, because each spec was validated against its schema. */
+/** Returns an informer's cached resources. The cast is safe, because each spec was validated against its schema. */
 const listFacts = <Spec>(informer: Informer<ResourceFacts>) =>
   [...informer.values.values()] as ResourceFacts<unknown>[] as ResourceFacts<Spec>[]

@@ -8,7 +8,7 @@ export interface EndpointSliceFacts {
   readonly endpoints: readonly Endpoint[]
 }
 
-/** Converts an EndpointSlice to facts. Returns undefined if it lacks the service-name label. */
+/** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
 export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | undefined {
   const metadata = getObjectAt(slice, "metadata")
   const service = asString(getObjectAt(metadata, "labels")["kubernetes.io/service-name"])

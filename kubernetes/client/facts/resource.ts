@@ -8,8 +8,8 @@ import { specSchemas } from "../../../config/resources/specs.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../json.ts"
 
 /**
- * Converts a custom resource to facts. Validates `spec` against our schema, because the installed CRD may differ. Never
- * throws.
+ * Extracts the fields that Troupe uses from a custom resource. Validates `spec` against Troupe's schema, because the installed
+ * CRD may differ. Never throws.
  */
 export function toResourceFacts(
   object: JsonObject,

@@ -7,8 +7,8 @@ import { getName } from "../metadata.ts"
 const maxCachedPasswords = 1000
 
 /**
- * Returns the cache converter of Secrets, which keeps only name, type and a `kubernetes.io/basic-auth` password. An
- * unchanged password keeps its object identity, even if the Secret is recreated, so no session is reset.
+ * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. An unchanged
+ * password is returned as the same JavaScript object, so recreating the Secret does not reset BGP sessions.
  */
 export function createSecretReader(): (secret: JsonObject) => SecretFacts {
   const last = new Map<string, SecretText>()

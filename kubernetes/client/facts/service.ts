@@ -11,7 +11,7 @@ import {
   asObjectArray,
 } from "../json.ts"
 
-/** Converts a Service to facts. Missing or malformed fields become empty values. */
+/** Extracts the fields that Troupe uses from a Service. Missing or malformed fields become empty values. */
 export function toServiceFacts(service: JsonObject): ServiceFacts {
   const metadata = getObjectAt(service, "metadata")
   const spec = getObjectAt(service, "spec")
@@ -50,7 +50,7 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
   })
 }
 
-/** MetalLB's field manager is the name of its binary. */
+/** The field managers that do not count as another load balancer: Troupe, and MetalLB, whose binary is named `controller`. */
 const ownManagers = new Set(["troupe", "controller"])
 
 const findForeignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>

@@ -50,7 +50,7 @@ spec:
               properties:
                 conditions:
                   type: array
-                  description: One entry for each reconciler of the component.
+                  description: One condition for each part of the controller or speaker that validates the configuration.
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
@@ -62,12 +62,12 @@ spec:
                       - reason
                       - status
                       - type
-                    description: The condition of one reconciler.
+                    description: Whether one part of the controller or speaker accepted the configuration.
                     properties:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When this was last reported.
+                        description: The time at which this condition was last reported.
                       message:
                         type: string
                         maxLength: 32768
@@ -76,7 +76,7 @@ spec:
                         type: integer
                         format: int64
                         minimum: 0
-                        description: The generation that was observed.
+                        description: The metadata.generation on which this condition is based.
                       reason:
                         type: string
                         minLength: 1

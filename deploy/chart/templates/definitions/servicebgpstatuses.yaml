@@ -34,7 +34,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: To which peers a node announces a Service by BGP. Written by speakers.
+          description: The BGP peers to which a node announces a Service. Written by speakers.
           properties:
             apiVersion:
               type: string

@@ -203,7 +203,9 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   t.like(configurations[0], { pools: [{ name: "blue" }], peers: [] })
   t.deepEqual(
     log.lines.filter((line) => line.startsWith("warn the cluster has no")),
-    ['warn the cluster has no CRD for BGPPeer (metallb.io/v1beta2); apply deploy/crds {"resource":"bgppeers"}'],
+    [
+      'warn the cluster has no CRD for BGPPeer (metallb.io/v1beta2); apply the manifests in deploy/crds {"resource":"bgppeers"}',
+    ],
   )
   installed = true
   await until(() => configurations.at(-1)?.peers.length === 1, "the peer once the kind is there")
@@ -306,5 +308,5 @@ test("a handler that throws is logged and does not stop the others", async (t) =
   await synced()
   fake.put(services, service("b"))
   await waitFor("shop/b ")
-  t.true(log.lines.some((line) => line.startsWith("error a handler of cluster changes failed")))
+  t.true(log.lines.some((line) => line.startsWith("error a handler of Kubernetes watch events threw an error")))
 })

@@ -62,7 +62,7 @@ test.serial("a missing certificate file and a failing credential plugin are repo
   const ca = { cluster: { "certificate-authority": "missing.crt" } }
   t.is(
     await errorOf(kubeconfig("https://10.0.0.1", ca)),
-    `kubeconfig FILE: ${path.join(directory, "missing.crt")} named by the kubeconfig cannot be read (ENOENT)`,
+    `kubeconfig FILE: ${path.join(directory, "missing.crt")} is referenced in the kubeconfig but cannot be read (ENOENT)`,
   )
   const plugin = (command: string, ...args: string[]) =>
     errorOf(

@@ -156,7 +156,7 @@ test("a malformed request gets a 400 with the reason", async (t) => {
   for (const [what, body, pattern] of [
     ["no object", admissionReview("CREATE", undefined), /^request.object is not an object$/],
     ["no old object", admissionReview("DELETE", undefined), /^request.oldObject is not an object$/],
-    ["CONNECT", admissionReview("CONNECT", {}), /^request.operation "CONNECT" is not reviewed here$/],
+    ["CONNECT", admissionReview("CONNECT", {}), /^request.operation "CONNECT" is not CREATE, UPDATE or DELETE$/],
     [
       "another kind",
       admissionReview("CREATE", object("Community", "c", {})),
