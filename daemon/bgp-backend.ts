@@ -29,7 +29,7 @@ export type BgpBackend =
  * @throws {UserError} with MetalLB's message if they are invalid.
  */
 export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespace: string): BgpBackend {
-  // An invalid value is an error with every backend.
+  // The result is not needed here. The call validates the debounce flag, which must be valid with every BGP backend.
   readDebounceMs(flags)
   const frrNamespace = flags.text("frrk8s-namespace")
   const isPassthrough = flags.boolean("frrk8s-secret-passthrough")

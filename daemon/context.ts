@@ -27,10 +27,10 @@ export interface DaemonContext {
   readonly setHealthHandlers: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
   readonly shutdownRequested: Promise<ShutdownCause>
-  /** The simulated host. It is set if the speaker runs inside the lab's process. */
+  /** The simulated host that the speaker runs on. It is set only by `troupe lab` with a simulated network. */
   readonly simulation?: {
     readonly environment: Environment
-    /** Replaces the worker threads by the same actors, running in the simulated environment. */
+    /** Changes the thread definitions so that their actors run in the current thread, on the simulated host. */
     readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
   }
 }
@@ -85,8 +85,9 @@ export function initializeDaemon(
 }
 
 /**
- * Opens the health port early, because the rest of the start can take many seconds on a busy node. The main thread
- * serves it, so a response proves that this thread is alive. The liveness probe in `deploy/` allows a minute for that.
+ * Opens the health port early, because the rest of the startup can take many seconds on a busy node. The main thread serves
+ * the port, so a response proves that the main thread is alive. The liveness probe in `deploy/` waits a minute for a
+ * response.
  */
 function openHealthPort(
   at: { readonly host: string; readonly port: number },

@@ -40,11 +40,11 @@ import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * The interval between health checks of the API connection. It is short, because reports of a dead node arrive through
- * the API server, which may have run on that node.
+ * The interval between health checks of the connection to the API server. The interval is short, because a failed node may
+ * have hosted that API server, and the controller needs a working connection to learn of the failure.
  */
 const apiHealthCheckMs = 500
-/** The timeout for stepping down. It is longer than pending writes can take. */
+/** How long the controller waits for its work to stop when it loses leadership. Pending API writes finish sooner. */
 const standByWithinMs = 20_000
 
 /**
@@ -74,7 +74,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const leadership = createLeadership(cluster, context)
   let isSynced = false
   if (isAllocator) {
-    // A standby keeps its cache warm, so that it can take over quickly.
+    // Standby controllers watch too, so that their cache is already filled when they become the leader.
     api.watch({ services: true, configuration: true }, { synced: () => (isSynced = true) })
     const isLeader = () => leadership.role() === "leader"
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
@@ -112,7 +112,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       },
     })
   }
-  // A webhook-only controller reports no condition, but maintains the ConfigurationState.
+  // A controller that serves only webhooks still maintains its ConfigurationState object, but sets no condition in it.
   if (!isAllocator) api.keepConfigurationState()
   const webhooks = startWebhooks(mode, cluster, context)
   const secretName = flags.text("resources-secret")

@@ -2,7 +2,7 @@ import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 export interface Drainable {
-  /** Returns undefined if the speaker does not reply in time. */
+  /** Returns the drain status of this node, or undefined if the speaker does not reply in time. */
   readonly status: () => Promise<DrainStatus | undefined>
   readonly drain: (isDrained: boolean) => void
 }

@@ -8,7 +8,7 @@ export function setFatalLog(to: Log): void {
   log = to
 }
 
-/** MetalLB's message prefixes. The cause follows after a colon. */
+/** The fatal startup errors whose wording matches MetalLB's. An error starts with one of these, then a colon and the cause. */
 const messages = [
   "failed to parse TLS configuration",
   "Unable to get namespace from pod service account data, please specify --namespace or METALLB_NAMESPACE",

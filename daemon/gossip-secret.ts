@@ -22,7 +22,7 @@ export interface GossipSecret {
   readonly key: Promise<Uint8Array>
   /** Returns the reason why there is no key yet, or undefined. */
   readonly getWaitReason: () => string | undefined
-  /** Watches the key from now on, and calls `onChange` at each step of a rotation. */
+  /** Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. */
   readonly follow: (onChange: (keyring: Keyring) => void) => void
   readonly stop: () => void
 }
@@ -71,8 +71,8 @@ export function loadGossipSecret(
   }
 
   /**
-   * Follows key changes. A watch sees them long before kubelet does, but is used only after the Secret has matched the mounted
-   * key.
+   * Starts a key rotation whenever the gossip key changes. Watching the Secret is much faster than waiting for kubelet to
+   * update the mounted file. The watch is trusted only after the Secret's key has matched the mounted key once.
    */
   function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

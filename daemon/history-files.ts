@@ -57,8 +57,8 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   /**
-   * Reads the end of a file. The limit is generous, because a file starts with a snapshot that grows with the number of
-   * Services.
+   * Reads the end of a history file, up to eight times the rotation size. A file can exceed that size, because it starts with
+   * a snapshot of the state of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {
@@ -91,7 +91,7 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   async #writeAll(): Promise<void> {
-    // Batches all entries of this event loop iteration.
+    // Wait for the next event loop iteration, so that all entries added until then are written together.
     await new Promise(setImmediate)
     while (this.#waiting.length > 0) {
       const next = this.#waiting.findIndex(({ isNew }, i) => isNew && i > 0)
@@ -100,7 +100,7 @@ export class HistoryFileWriter implements HistoryFiles {
       this.#waitingCharacters -= text.length
       try {
         if (batch[0]?.isNew === true) await fs.rename(this.#file, this.#rotatedFile).catch(ignoreMissingFile)
-        // The previous process may have been killed in the middle of a line.
+        // The first write starts with a newline, because the previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
         if (this.#isFailing) this.#log.info("the history file can be written again", { file: this.#file })

@@ -16,10 +16,10 @@ import { exportHistoryMetrics } from "./metrics/components.ts"
 import { queryActor, replyTimeoutMs } from "./query-actor.ts"
 
 const maxWaitSeconds = 20
-/** The timeout for recording the shutdown in the history. It is short because of the Pod's termination grace period. */
+/** How long to wait for the shutdown entry to be recorded. It is short, to fit in the Pod's termination grace period. */
 const stoppingWithinMs = 200
 
-/** The daemon's interface to the history actor. */
+/** The daemon's access to its history, the record of past events that `troupe history` shows. */
 export interface DaemonHistory {
   /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
@@ -27,13 +27,13 @@ export interface DaemonHistory {
   readonly exportMetrics: (to: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
   readonly recordCrash: (actor: string, reasons: string) => void
-  /** Records the shutdown. Call it just before the actors stop. */
+  /** Adds a shutdown entry to the history. Call it just before the actors stop. */
   readonly recordShutdown: () => Promise<void>
 }
 
 interface Self {
   readonly component: "controller" | "speaker"
-  /** The node's name, or the name of the controller's Pod. */
+  /** The node name for a speaker, or the Pod name for a controller. */
   readonly name: string
 }
 
@@ -65,7 +65,7 @@ export function startHistory(
       : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryBudgetChars, log)
   const config = omitUndefined<HistoryConfig>({ maxEntries, files })
   system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
-  // Recorded here, because the actor can restart within one process.
+  // The history actor does not record the process start itself, because it would do so again each time it restarts.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
   system.send(historyRef, { kind: "entry", entry: started })
 
@@ -117,7 +117,10 @@ function listSubnets(): readonly string[] {
   return [...new Set(prefixes)].slice(0, maxSubnets)
 }
 
-/** Parses the query, or returns an error message. A query about this node selects all entries. */
+/**
+ * Parses the URL parameters of a history request, or returns an error message. A filter on this node's name matches all
+ * entries.
+ */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since must be a time in Unix milliseconds"

@@ -7,7 +7,7 @@ import type { ClientClock } from "../kubernetes/client/time.ts"
  */
 const useAfterMs = 120_000
 const removeAfterMs = 300_000
-/** Limits the keys, because each one is tried on every packet that cannot be decrypted. */
+/** The maximum number of gossip keys in use. It is small, because an invalid packet is decrypted with every key in turn. */
 const maxKeys = 4
 
 type RotationStep = "installed" | "primary" | "complete"
@@ -31,7 +31,7 @@ export class KeyRotation {
     this.#onChange = onChange
   }
 
-  /** Returns true if this is the newest key. */
+  /** Returns true if `key` is the newest gossip key, which the latest rotation switches to. */
   isTarget(key: Uint8Array): boolean {
     return Buffer.compare(key, this.#target) === 0
   }

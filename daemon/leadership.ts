@@ -12,10 +12,10 @@ import type { DaemonContext } from "./context.ts"
 
 const leaseName = "troupe-controller"
 const accessRetryMs = 2_000
-/** The maximum interval between checks of the right to the Lease, while it is denied. */
+/** The maximum interval between RBAC checks while the controller is not allowed to use the leader election Lease. */
 const maxAccessRetryMs = 60_000
 
-/** A controller's part in the leader election. */
+/** Runs leader election for this controller, and reports whether it is the leader or a standby. */
 export interface Leadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
@@ -24,9 +24,9 @@ export interface Leadership {
   readonly isLeading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly getNotReadyReason: () => string | undefined
-  /** Starts the campaign. */
+  /** Starts taking part in leader election. */
   readonly start: (on: LeadershipHandlers) => void
-  /** Stops the work and releases the Lease, so that a standby takes over at once. */
+  /** Stops leading and releases the Lease, so that a standby controller takes over at once. */
   readonly stop: () => Promise<void>
 }
 
@@ -168,8 +168,9 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
 }
 
 /**
- * Waits until RBAC grants the Lease, and returns false if aborted. A starting API server denies everything briefly.
- * Without this check, two controllers could stay active and assign an address twice.
+ * Waits until RBAC allows this controller to use the Lease. Returns false if `signal` aborts first. A denial can be
+ * temporary, for example while the API server starts. If it were final, two controllers could keep running without leader
+ * election and assign an address twice.
  */
 async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {

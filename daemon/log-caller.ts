@@ -1,9 +1,12 @@
 import fs from "node:fs"
 
-/** The file in the bundle that maps positions of log calls to their sources. `deploy/image/log-call-sites.ts` finds them. */
+/**
+ * The name of the file that maps the positions of log calls in the bundled program to source files and lines. It is generated
+ * with `deploy/image/log-call-sites.ts`.
+ */
 export const callSitesFile = "log-call-sites.json"
 
-/** Returns true for source files that only pass log calls on. */
+/** Returns true for the source files of the logger and the actor runtime. They are skipped when finding a log line's `caller`. */
 export const isLogWrapper = (file: string): boolean => /\/daemon\/log(ging|-caller)\.ts|\/supervision\//.test(file)
 
 const bundledCallSites = import.meta.url.endsWith(".ts")

@@ -3,7 +3,7 @@ import { escapeControlCharacters, truncateText } from "../common/plain-text.ts"
 import type { Log } from "../supervision/actor.ts"
 import { findLogCaller } from "./log-caller.ts"
 
-/** Severity thresholds. */
+/** The rank of each log level. A message is logged if its rank is at least that of the configured level. */
 const levels = { all: 0, debug: 0, info: 1, warn: 2, error: 3, none: 4 } as const
 /** A value of `--log-level`. */
 export type LogLevel = keyof typeof levels
@@ -47,7 +47,7 @@ function truncate(value: unknown): unknown {
       ...(left > 0 ? [`… ${left} more`] : []),
     ]
   }
-  // Class instances, such as errors, are serialized later.
+  // Only plain objects are truncated here. `stringifyLine` handles class instances such as errors.
   if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, truncate(member)]))
 }
@@ -60,14 +60,14 @@ function stringifyLine(line: object): string {
   try {
     return JSON.stringify(truncate(line), replaceValue)
   } catch (error) {
-    // A field is circular. The string fields are still logged.
+    // Serialization failed, for example because of a circular reference. Log only the string fields.
     const texts = Object.entries(line).filter(([, value]) => typeof value === "string")
     return JSON.stringify({ ...truncate(Object.fromEntries(texts)), unreadable: String(error).split("\n")[0] })
   }
 }
 
 const clock = new Int32Array(new SharedArrayBuffer(4))
-/** The length and the number of pauses while the log pipe is full. After the last one, the line is dropped. */
+/** While the log's pipe is full, a write is retried every `ms` milliseconds. After `max` waits, the line is dropped. */
 const waits = { ms: 5, max: 20 }
 
 /** Writes a line, and drops the rest if the pipe stays full or is closed. */

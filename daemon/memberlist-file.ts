@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../common/result.ts"
 
 export const memberlistFile = "/etc/metallb/memberlist/config.json"
 
-/** Maps MetalLB's keys to our settings. Troupe has no queues for `HandoffQueueDepth` and `QueueCheckInterval`. */
+/** Maps the keys of MetalLB's memberlist file to gossip settings. `HandoffQueueDepth` and `QueueCheckInterval` are ignored. */
 const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undefined; readonly kind: Kind }>> = {
   TCPTimeout: { field: "tcpTimeoutMs", kind: "duration" },
   PushPullInterval: { field: "pushPullIntervalMs", kind: "duration" },
@@ -29,8 +29,9 @@ const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undef
 type Kind = "duration" | "number" | "boolean"
 
 /**
- * Parses MetalLB's memberlist configuration over the LAN profile. Keys are case-insensitive, and all are required.
- * MetalLB would read a missing number as 0, which can disable gossip. The error names the key.
+ * Parses MetalLB's memberlist configuration file, whose values override memberlist's LAN defaults. Keys are case-insensitive.
+ * All keys are required, because MetalLB would read a missing number as 0, which can disable gossip. An error names the
+ * invalid key.
  */
 export function parseMemberlistSettings(text: string): Result<SwimSettings, string> {
   let parsed: unknown

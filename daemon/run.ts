@@ -30,16 +30,16 @@ export interface DaemonRunOptions {
   readonly system: System
   /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
   readonly getNotReadyReason: () => string | undefined | Promise<string | undefined>
-  /** The body of a successful `/readyz`. Default `ok`. */
+  /** Returns the response body of `/readyz` when the daemon is ready. Default: `ok`. */
   readonly getReadyText?: () => string
   readonly metrics: () => Promise<string>
   /** Authorizes requests to the metrics port. */
   readonly access: AccessCheck
-  /** Handlers of the debug socket, and of the health port for local clients. */
+  /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /**
-   * Handlers that run before `handlers` on the health port, and can refuse a request. Every local user can reach that
-   * port, whereas the debug socket is for its owner only.
+   * HTTP handlers that authorize requests on the health port before `handlers` run. Every local user can connect to that
+   * port. The debug socket does not need them, because only its owner can open it.
    */
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */
@@ -62,7 +62,7 @@ export async function runUntilStopped(options: DaemonRunOptions): Promise<number
     if (!shutdown.hasFailed) await options.beforeStop()
     return shutdown.hasFailed ? 1 : 0
   } finally {
-    // Simulated actors end with their host, and can no longer answer.
+    // In a simulation, the actors die with their simulated host and cannot reply to a stop request.
     if (context.simulation === undefined) await system.stop()
   }
 }
@@ -84,8 +84,8 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
     const { access } = daemon
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
     const open = () => void ports.keepOpen("metrics", () => openMetricsPort(options))
-    // A self-signed certificate needs a child process and an RSA key. Under a CPU limit, defer it so that announcements start
-    // first.
+    // Generating a self-signed certificate is CPU-intensive. If the Pod has a CPU limit, open the metrics port after startup,
+    // so that it does not delay the first announcements.
     if (certDirectory === "" && hasCpuLimit()) runAfterStartup(open)
     else open()
   }
@@ -111,7 +111,10 @@ function hasCpuLimit(): boolean {
 
 const startCheckMs = 500
 const maxStartMs = 20_000
-/** The share of a core above which a daemon counts as still starting. A start exceeds it even with a limit of 50m. */
+/**
+ * A daemon counts as still starting while it uses more than this fraction of a CPU core. Even with a CPU limit of 50m,
+ * startup uses more.
+ */
 const busyShare = 0.03
 
 /** Calls `action` when this process is no longer busy with its start. */

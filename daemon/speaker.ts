@@ -54,11 +54,11 @@ import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components
 import { queryActor } from "./query-actor.ts"
 
 /**
- * The interval between health checks of the API connection. If this speaker probes the API server's node, a failure of
- * that node triggers a check at once.
+ * The interval between health checks of the connection to the API server. A check also runs at once if this speaker's
+ * heartbeats show that the API server's node has failed.
  */
 const apiHealthCheckMs = 2_000
-/** The timeout for a probe request. It exceeds each probe's own timeout, so that the speaker can report that one. */
+/** How long to wait for diagnostic probes. It is longer than any probe's own timeout, so that such a timeout is reported. */
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
@@ -84,7 +84,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   }
   const cluster = await connectToCluster(context)
   const witness = openWitness(flags, process.env)
-  // Only the gossip thread waits for the key.
+  // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
   const sidecar = backend.kind === "frr" ? connectFrrSidecar(flags, context.logLevel, log) : undefined
@@ -172,7 +172,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         const isWaitingForSessions = frrReadiness?.isReady() === false
         const current = isSynced && isConfigured && !isWaitingForSessions ? undefined : await queryStatus()
         if (!isSynced) return "waiting for the initial sync with the API server"
-        // An unready speaker stops a rolling update. Only the running speakers still have the last valid configuration.
+        // Staying unready halts a rolling update. That keeps the old speakers running, which still have the last valid
+        // configuration.
         if (!isConfigured) return "the configuration is invalid, and this speaker has no earlier valid one"
         if (isWaitingForSessions && current === undefined) return "the state of the BGP sessions is not known yet"
         return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
@@ -273,7 +274,7 @@ const configureDetectorThread = (logLevel: LogLevel) =>
     }),
   )
 
-/** Returns the BGP and BFD threads. FRR runs BFD itself, so it needs no BFD thread. */
+/** Returns the definitions of the BGP and BFD threads. In FRR mode there is no BFD thread, because FRR runs BFD itself. */
 function configureBgpThreads(
   frr: FrrHost | undefined,
   logLevel: LogLevel,

@@ -111,7 +111,7 @@ function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, u
   })
 }
 
-/** Returns a function that opens the port with the first certificate, and installs later ones. */
+/** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
 function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,

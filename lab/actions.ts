@@ -8,7 +8,8 @@ import { getServiceIps } from "./observe.ts"
 import { readKernelNextHops, readRouterRoutes } from "./router.ts"
 import { pollUntil } from "./wait.ts"
 
-// Actions on a lab, for the demo, the keys and the tests. Each wait throws a UserError on timeout.
+// Operations on a lab, used by the demo, the keyboard shortcuts and the tests. The `waitFor…` functions throw a UserError on
+// timeout.
 
 /** The network of a lab or a development cluster. */
 export type LabSegment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>

@@ -8,7 +8,7 @@ export interface ClientResponse {
   readonly ms: number
 }
 
-/** The host that uses the lab's Services. */
+/** The lab's client machine, which sends HTTP requests to Service addresses. */
 export interface LabClient {
   request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */

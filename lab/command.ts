@@ -73,7 +73,10 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   }
 }
 
-/** Gets access to network namespaces. If the network has to be simulated, returns advice on how to get a real one. */
+/**
+ * Makes sure that this process can create network namespaces, if possible. Returns undefined on success. Otherwise the lab
+ * must simulate its network, and the result tells the user how to get a real one.
+ */
 async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {
   const access =
     network === "simulated"
@@ -86,7 +89,7 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
   return access.advice
 }
 
-/** Serves the web page while `use` runs. `use` receives a line with the URL or the error. */
+/** Serves the dashboard while the callback `use` runs. The callback receives a message with the dashboard's URL or an error. */
 async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Promise<T> {
   const closed = new AbortController()
   const options = {

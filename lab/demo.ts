@@ -94,7 +94,10 @@ async function runRequestSteps(
     await step(`${verb} ${ip} from the client${description}`, () => actions.waitForHttpResponse(lab, ip))
 }
 
-/** Runs the BGP steps. BIRD's log must show that graceful restart keeps the routes through each crash. */
+/**
+ * Runs the BGP part of the demo. The log of the BIRD router must show that graceful restart keeps the routes through each
+ * crash.
+ */
 async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
   const shop = await runServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
@@ -115,7 +118,7 @@ async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
         `${observed.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
       )
     })
-  // FRR's sessions survive a crash of the speaker.
+  // A crash causes one graceful restart with the native backend, and none with FRR, whose sessions outlive the speaker.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const victims = [
     ["the BGP session's actor", "/speaker/bgp/router"],
@@ -129,7 +132,10 @@ async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
   }
   return {
     shop,
-    /** Checks that no route has changed. Then deletes the Service, to prove that the log would show a change. */
+    /**
+     * Checks that the crashes changed no route on the router. Then deletes the Service, to prove that BIRD does log route
+     * changes.
+     */
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)

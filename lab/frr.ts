@@ -11,7 +11,7 @@ const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.m
 export const isFrrInstalled = async (): Promise<boolean> =>
   fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isInstalled("vtysh"))
 
-/** Returns FRR's private directory, and the one that it shares with the speaker. */
+/** Returns a node's two FRR directories: one for FRR alone, and one that FRR's reloader shares with the speaker. */
 const getFrrDirectories = (lab: LabLayout, node: string) => ({
   frrDirectory: `${lab.directory}/${node}-frr`,
   sharedDirectory: `${lab.directory}/${node}-frr-reloader`,
@@ -47,7 +47,10 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
   ]
 }
 
-/** Returns the reloader, which applies configurations from `sharedDirectory` to the FRR in `frrDirectory`. */
+/**
+ * Returns the command for FRR's reloader script, which loads `frr.conf` from `sharedDirectory` into the FRR in
+ * `frrDirectory`.
+ */
 export const defineFrrReloader = (
   sharedDirectory: string,
   frrDirectory: string,

@@ -32,7 +32,7 @@ export async function runInteractiveLab(
   return 0
 }
 
-/** Converts the client's results and the router's table for the screen. */
+/** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
 function toScreenContent(lab: Lab, { services, routes }: LabState) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],

@@ -26,7 +26,7 @@ export interface Lab {
   readonly bgp: LabBgpBackend
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
-  /** Starts the speaker of that node again after `processes.kill`. */
+  /** Restarts a node's speaker after it was killed with `processes.kill`. */
   startSpeaker(node: string): void
   /** Ends all processes, and removes all namespaces and files. Idempotent. */
   stop(): Promise<void>
@@ -84,7 +84,8 @@ export async function startLab(
     let lastStatusWrite = Promise.resolve()
     const processes: ProcessTable = createProcessTable(layout.directory, {
       exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
-      // Update the Pod's status in order, as a kubelet would. Errors occur only during shutdown.
+      // Write the speaker Pod's status as a kubelet would, one write at a time. Errors are ignored: they occur only during
+      // shutdown.
       changed: (name, isRunning) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
@@ -148,10 +149,10 @@ function defineController(layout: LabLayout): Program {
       "controller",
       `--kubeconfig=${getKubeconfigPath(layout)}`,
       `--namespace=${objects.systemNamespace}`,
-      // The controller shares the machine's network, where its ports may be in use.
+      // Disable the metrics and health ports. The controller runs in the machine's network namespace, where they may be in use.
       "--port=0",
       "--health-probe-port=0",
-      // A single controller should not wait for its own Lease after a restart.
+      // The lab has one controller. With leader election, it would wait for its old Lease to expire after each restart.
       "--leader-elect=false",
       // The lab's API server calls no webhooks.
       "--webhook-mode=disabled",

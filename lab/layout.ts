@@ -38,7 +38,7 @@ const subnets = {
   /** Addresses outside the segment, for BGP pools. */
   bgp: "198.51.100.0/24",
   bgp6: "2001:db8:2::/64",
-  /** The client's second link, to the router. */
+  /** A point-to-point link between the client and the router, in addition to the shared Ethernet segment. */
   wan: { client: "203.0.113.2", router: "203.0.113.1", length: 30, cidr: "203.0.113.0/30" },
   wan6: { client: "2001:db8:3::2", router: "2001:db8:3::1", length: 64, cidr: "2001:db8:3::/64" },
 } as const
@@ -48,7 +48,7 @@ export const gossipPort = 7946
 export const nodeAsn = 64512
 /** The AS number of the router. */
 export const routerAsn = 64513
-/** Port of the API relay in each node's namespace. */
+/** The port on each lab node that forwards connections to the lab's API server. */
 export const nodeApiPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
@@ -63,7 +63,7 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   return {
     name,
     directory: getLabDirectory(name),
-    // The bridge has no address. This one stays unused.
+    // Every host needs an address in this layout, but the switch's address is never assigned to an interface.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),

@@ -21,7 +21,7 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
       `route add local ${layer2v6} dev lo`,
       `route add local ${bgp6} dev lo`,
     ])
-    // Only the speaker may answer ARP for them. The kernel never answers NDP for local routes.
+    // Stop the kernel from answering ARP for Service addresses, which is the speaker's job. NDP needs no such setting.
     await setSysctls(node, { "net.ipv4.conf.all.arp_ignore": 1, "net.ipv4.conf.eth0.arp_ignore": 1 })
   }
 }
@@ -32,8 +32,8 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
  */
 export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) {
-    // `ip netns add` re-enters its original network namespace. In a user namespace, it may not re-enter the machine's,
-    // so it is started in a temporary one.
+    // `ip netns add` switches back to the network namespace that it started in. Inside a user namespace, it is not allowed to
+    // switch back to the machine's network namespace, so `unshare` starts it in a temporary one.
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)
@@ -100,7 +100,7 @@ export async function setSysctls(host: Host, values: Readonly<Record<string, num
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
 export async function removeNetwork(lab: LabLayout): Promise<void> {
-  // Match by pattern, since a killed lab may have had more nodes.
+  // Find the namespaces by name pattern, because an earlier lab of this name may have left namespaces for more nodes.
   const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
   for (const namespace of existing.filter((name) => own.test(name))) {

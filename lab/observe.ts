@@ -2,7 +2,7 @@ import type { LabObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
 
-/** The lab's state as the client and the router see it. */
+/** What the lab's client gets from each Service address, and the routes that the lab's router has. */
 export interface LabState {
   readonly services: readonly ObservedService[]
   readonly routes: readonly RouterRoute[]
@@ -14,7 +14,7 @@ export interface ObservedService {
   readonly ip: string | undefined
   /** The node whose MAC the client's neighbor cache has for the address. Only layer 2 addresses have one. */
   readonly arp: string | undefined
-  /** The response body or the error message. */
+  /** The body of the HTTP response that the client got from the address, or the error message. */
   readonly answer: string | undefined
   readonly ok: boolean
 }

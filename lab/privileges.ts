@@ -3,7 +3,10 @@ import { UserError } from "../common/user-error.ts"
 import { listMissingCapabilities } from "./lock.ts"
 import { isInstalled, runProgram } from "./run.ts"
 
-/** How this process can get network namespaces. `advice` tells the user how to get them. */
+/**
+ * Whether this process can create network namespaces: directly, inside a user namespace, or not at all. In the last case,
+ * `advice` tells the user what to change.
+ */
 export type NamespaceAccess =
   | { readonly kind: "direct" | "user-namespace" }
   | { readonly kind: "unavailable"; readonly advice: string }
@@ -15,7 +18,10 @@ const userNamespaceFlags = ["--map-root-user", "--mount"]
 const mountNetnsDirectory =
   "if mkdir -p /run/netns 2>/dev/null; then mount -n -t tmpfs lab /run/netns; else mount -n -t tmpfs lab /run; fi"
 
-/** A shell script that tries each kernel feature that the lab needs. Its objects vanish with its mount namespace. */
+/**
+ * A shell script that tests each kernel feature that the lab needs. The namespace and links that it creates vanish when it
+ * exits.
+ */
 const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`

@@ -23,7 +23,10 @@ export interface SupervisionPolicy {
   readonly strategy: "one_for_one" | "one_for_all" | "rest_for_one"
   /** The restart limit. The supervisor itself crashes if there are more restarts than this within the window. */
   readonly intensity: { readonly restarts: number; readonly withinMs: number }
-  /** Delay before restart n of a child: min·2ⁿ up to max, plus or minus the jitter share. */
+  /**
+   * The exponential backoff of restarts. The delay doubles from `minMs` up to `maxMs`, and varies randomly by the fraction
+   * `jitter`.
+   */
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
 }
 
@@ -40,7 +43,10 @@ export interface ChildSpec<Config, State, Message, ParentMessage = never> {
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
-  /** Builds the message that the parent receives after each start of the child. The parent then sends the desired state. */
+  /**
+   * Builds the message that tells the parent that the child has started or restarted, so that it can send the child its
+   * state.
+   */
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
 
@@ -92,7 +98,7 @@ export type AskResult<R> = Result<R, AskFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
 export interface Context<Message> {
-  /** A reference to this incarnation of the actor. */
+  /** A reference to this actor. It becomes invalid when the actor restarts. */
   readonly self: ActorRef<Message>
   readonly environment: Environment
   readonly log: Log

@@ -48,7 +48,7 @@ export class ActorCell extends NactActor implements Runnable {
   readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
-  /** A removed actor of the same name that is still stopping. This actor starts after that one has exited. */
+  /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
   predecessor: ActorCell | undefined
   exit: Exit | undefined
   family: ChildSupervisor | undefined
@@ -163,7 +163,10 @@ export class ActorCell extends NactActor implements Runnable {
     })
   }
 
-  /** Calls `watcher` when this incarnation has exited. With `isEarly`, a crash is reported before the cleanup. */
+  /**
+   * Calls `watcher` when the actor has exited. If `isEarly` is true, a crash is reported at once, before the actor has
+   * cleaned up.
+   */
   watch(watcher: Watcher, isEarly = false): Cancel {
     const sets = [(this.#watchers ??= new Set())]
     if (isEarly) sets.push((this.#crashWatchers ??= new Set()))
@@ -173,7 +176,7 @@ export class ActorCell extends NactActor implements Runnable {
     }
   }
 
-  /** Releases the actor's name for a successor. */
+  /** Removes the actor from its parent in nact's actor tree, so that a new actor can use the same name. */
   detach(): void {
     if (this.#isDetached) return
     this.#isDetached = true
@@ -202,7 +205,7 @@ export class ActorCell extends NactActor implements Runnable {
     this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
   }
 
-  // These overrides connect nact's functions to our lifecycle.
+  // The nact library calls the following methods. They are overridden so that this class controls the actor's lifecycle.
   override childSpawned(child: NactActor): void {
     if (child instanceof ActorCell) super.childSpawned(child)
     else this.kernel.nact.adopt(this, child)
@@ -265,7 +268,10 @@ export class ActorCell extends NactActor implements Runnable {
     else this.#schedule()
   }
 
-  /** Handles a `start` that completed after the shutdown timeout. Its resources must still be released. */
+  /**
+   * Handles an actor's `start` function that finished after the shutdown timeout. `stop` must still run to release its
+   * resources.
+   */
   #onLateStart(state: unknown): void {
     this.#state = state
     this.#hasStarted = true
@@ -295,7 +301,7 @@ export class ActorCell extends NactActor implements Runnable {
     if (this.phase === "running" && !this.#isInFlight) this.end("normal")
   }
 
-  /** Stops the children, calls `stop`, and exits. No handler is running at this point. */
+  /** Stops the actor's children, calls the actor's `stop` function, and exits. No message handler is running at this point. */
   #unwind(): void {
     if (this.phase !== "stopping") return
     this.#cancelTimeout?.()

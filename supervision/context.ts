@@ -96,7 +96,7 @@ export class ActorContext implements Context<unknown> {
     this.#watches = undefined
   }
 
-  /** Fails all pending asks, so that a handler that awaits one can finish. */
+  /** Fails this actor's pending `ask` requests, so that a message handler that waits for a reply can finish. */
   abandonAsks(): void {
     for (const abandon of this.#asks ?? []) abandon()
   }

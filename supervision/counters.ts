@@ -30,7 +30,7 @@ export function addCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounter
 /** The reason that a message was not delivered. */
 export type DeadLetterReason =
   | "no-such-actor"
-  /** The reference names an incarnation that has exited. */
+  /** The recipient has exited or restarted since the reference to it was created. */
   | "stale"
   | "stopped"
   | "mailbox-full"

@@ -13,37 +13,40 @@ import type { ActorRef } from "./reference.ts"
  *         ── full v4 ───────────────────────────────────────►
  */
 
-/** One update of a desired state. It is plain data, so it can cross threads. */
+/** An update that an actor sends to keep other actors' copies of its desired state current. It can be sent between threads. */
 export interface StateUpdate<Header, Key, Value> {
-  /** The incarnation of the actor that owns the state. Versions of different incarnations are unrelated. */
+  /** The actor that owns the state. Its `uid` changes when it restarts, and version numbers then start over. */
   readonly owner: ActorRef<ResyncRequest>
-  /** The name of the desired state, which distinguishes it from others of the same owner. */
+  /** The name of this desired state. One actor can publish several desired states under different names. */
   readonly topic: string
   /** The version that this update applies to. Absent if the update is the full state. */
   readonly baseVersion?: number
   readonly version: number
-  /** The part of the state that belongs to no key. Absent if it is unchanged. */
+  /** The global part of the state, as opposed to the per-key `entries`. Absent if it is unchanged. */
   readonly header?: Header
   /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
 }
 
-/** Requests the full state of a topic from its owner. */
+/** Asks the actor that owns a desired state to send all of it again, because an update was missed. */
 export interface ResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
 
-/** A copy of a desired state, which a supervisor keeps for the next incarnation of the owner. */
+/** A copy of an actor's desired state. The actor's supervisor keeps it, so that the state survives a restart of the actor. */
 export interface SavedDesiredState<Header, Key, Value> {
   readonly header: Header
   readonly entries: ReadonlyMap<Key, Value>
 }
 
-/** How often an owner sends `versionCheck()`. A lost update that no other update follows is repaired within this time. */
+/** How often the owner of a desired state sends its version number to the recipients, so that they notice a lost update. */
 export const versionCheckIntervalMs = 10_000
 
-/** A desired state, as kept by its owner. Headers and values must not be mutated after they are set. */
+/**
+ * A versioned key-value state that one actor owns and sends to other actors as incremental updates. Do not mutate a header or
+ * a value after setting it.
+ */
 export class DesiredState<Header, Key, Value> {
   readonly #origin: Pick<StateUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
@@ -59,17 +62,20 @@ export class DesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the state that belongs to no key. Undefined before the first `commit` or `restore`. */
+  /** The global part of the state, as opposed to the per-key `entries`. Undefined before the first `commit` or `restore`. */
   get header(): Header | undefined {
     return this.#header
   }
 
-  /** True after the first `commit`. */
+  /** True once `commit` has produced the first update. */
   get isPublished(): boolean {
     return this.#version > 0
   }
 
-  /** Sets a key, or deletes it if `value` is undefined. An equal value is no change. Call `commit` in the same message. */
+  /**
+   * Sets a key, or deletes it if `value` is undefined. Setting an equal value does nothing. The actor must call `commit`
+   * before it handles its next message.
+   */
   set(key: Key, value: Value | undefined): void {
     if (isDeepStrictEqual(this.#entries.get(key), value)) return
     setOrDelete(this.#entries, key, value)
@@ -94,26 +100,29 @@ export class DesiredState<Header, Key, Value> {
     })
   }
 
-  /** Returns the full state, or undefined if there is none yet. */
+  /** Returns an update that contains the whole state, or undefined if there is no state yet. */
   fullUpdate(): StateUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
 
-  /** Returns an empty update, by which a replica notices that it is behind. Undefined before the first `commit`. */
+  /**
+   * Returns an update that carries only the current version, so that a recipient can notice a missed update. Returns
+   * undefined before the first `commit`.
+   */
   versionCheck(): StateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
 
-  /** Adopts the state of the previous incarnation. Call it before the first `commit`. */
+  /** Restores the state that was saved before the owning actor restarted. Call it before the first `commit`. */
   restore({ header, entries }: SavedDesiredState<Header, Key, Value>): void {
     this.#header = header
     this.#entries = new Map(entries)
   }
 }
 
-/** A recipient's copy of a desired state. */
+/** A copy of another actor's `DesiredState`, which is kept current by applying that actor's updates. */
 export class DesiredStateReplica<Header, Key, Value> {
   readonly #entries = new Map<Key, Value>()
   #header: Header | undefined
@@ -125,15 +134,15 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The part of the state that belongs to no key. Undefined before the first full update. */
+  /** The global part of the state, as opposed to the per-key `entries`. Undefined before the first full update. */
   get header(): Header | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update and returns the keys that changed, each with its previous value. Returns undefined if the update
-   * only checks the version, or if an earlier one was missed. In the latter case, the replica keeps its state and
-   * requests the full state from the owner.
+   * Applies an update, and returns the keys that changed with their previous values. Returns undefined if the update carries
+   * only a version number. If an earlier update was missed, keeps the current state, asks the owning actor for the full
+   * state, and returns undefined.
    */
   apply(
     update: StateUpdate<Header, Key, Value>,
@@ -143,7 +152,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // One request covers all updates in flight. If it is lost too, the next version check repeats it.
+      // Request the full state only once per gap. If that request is lost, the next periodic version check repeats it.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

@@ -40,8 +40,8 @@ export interface Clock {
 /** One-shot timers. */
 export interface Timers {
   /**
-   * Calls `run` after the delay. `run` may return `"settled"` if it started no asynchronous work. A packet thread
-   * (`io/poll-loop.ts`) then skips an iteration of Node's event loop.
+   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` to say that it started no asynchronous
+   * work. Threads that run on `io/poll-loop.ts` then skip an iteration of Node's event loop.
    */
   after(delayMs: number, run: () => unknown): Cancel
 }
@@ -140,8 +140,8 @@ export interface TcpTarget extends Endpoint {
   /** The TCP-AO key (RFC 5925). It requires `Network.supportsTcpAo`, and must not appear in logs or errors. */
   readonly authentication?: TcpAuthentication
   /**
-   * If true, the socket connects to the router that is discovered on `device`, and `address` is only a label. Requires
-   * `supportsTcpRouting`.
+   * True for BGP unnumbered: the socket connects to the router that is discovered on the interface `device`, and `address`
+   * only names the peer. Requires `supportsTcpRouting`.
    */
   readonly unnumbered?: boolean
   /** Binds the socket to this interface or VRF. It is also the zone of a link-local address. */
@@ -195,8 +195,8 @@ export interface TcpConnection {
 /** Lists network interfaces and opens packet sockets on them. */
 export interface PacketSocketApi {
   /**
-   * Lists the network interfaces. Callers of `watchInterfaces` can pass `cached`: then only links with an event are
-   * read again, and the others keep their identity.
+   * Lists the network interfaces. After `watchInterfaces`, pass `cached` to read only the interfaces that have changed. For
+   * the other interfaces, the same objects as before are returned.
    */
   interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
@@ -206,12 +206,12 @@ export interface PacketSocketApi {
   readonly capture?: (at: CaptureFilter, on: PacketHandlers) => Outcome<PacketSocket>
 }
 
-/** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
+/** Selects the packets to capture: all gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
 export interface CaptureFilter {
   readonly interfaceIndex: number
   /** The IPv4 or IPv6 address whose packets are captured, as text. */
   readonly address: string
-  /** The socket of this speaker's gossip. Undefined if gossip is off. */
+  /** The address and port on which this speaker listens for gossip. Undefined if gossip is off. */
   readonly gossip: Endpoint | undefined
 }
 
@@ -244,9 +244,9 @@ export interface PacketFilter {
   /**
    * The kind of frames to receive:
    * - `arp`: ARP requests.
-   * - `arp-claim`: ARP replies and gratuitous requests.
+   * - `arp-claim`: ARP replies and gratuitous ARP requests.
    * - `bfd`: single-hop BFD control and echo packets over IPv4.
-   * - `connection`: TCP on the probe ports 61440 to 61503, and ICMP errors.
+   * - `connection`: ICMP errors, and TCP on the ports 61440 to 61503, which diagnostic probes use.
    */
   readonly frames:
     | "arp"
@@ -264,7 +264,7 @@ export interface PacketFilter {
 export interface PacketHandlers {
   /** Called for each received frame. `bytes` is valid only during the call. Copy it to keep it. */
   frame(bytes: Uint8Array): void
-  /** Called when all frames that had arrived are read. During a flood it is called after some hundred frames. */
+  /** Called when the socket's receive queue is empty. During a flood, it is also called every few hundred frames. */
   allRead?(): void
   /** Reports `ENETDOWN` while the link is down, and `ENODEV` when the interface is deleted, which also closes the socket. */
   error(error: NetworkError): void

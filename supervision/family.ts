@@ -3,7 +3,10 @@ import { Fifo } from "./fifo.ts"
 import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
 import type { Cancel } from "./environment.ts"
 
-/** The maximum time for which a starting child delays its siblings under one_for_one, where they are independent. */
+/**
+ * How long the next child's start waits for the previous child to finish starting. It applies only to the `one_for_one`
+ * strategy, in which children do not depend on each other.
+ */
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChild {
@@ -12,7 +15,7 @@ interface Child extends SupervisedChild {
   readySinceMs: number | undefined
   restarts: number
   lastError: string | undefined
-  /** The running incarnation. Undefined between an exit and the restart. */
+  /** The child's running actor. Undefined between an exit and the restart. */
   cell: ActorCell | undefined
   /** The pending restart that includes this child, if any. */
   plan: RestartPlan | undefined
@@ -189,7 +192,7 @@ export class ChildSupervisor {
     this.#delays.add(cancel)
   }
 
-  /** Restarts the plan's children through the run queue, so that an earlier stop request takes precedence. */
+  /** Restarts the children in `plan`. The restart is queued, so that it is skipped if the supervisor was asked to stop first. */
   #launch(plan: RestartPlan): void {
     this.#defer(() => {
       if (this.#onStopped !== undefined || this.#owner.phase === "stopping") return
@@ -265,7 +268,7 @@ export class ChildSupervisor {
   }
 }
 
-/** Returns the nearest earlier actor of the same name that has not exited. */
+/** Follows the `predecessor` links from `cell`, and returns the first actor that has not exited yet. */
 function findLivePredecessor(cell: ActorCell | undefined): ActorCell | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -12,7 +12,7 @@ export interface ActorTreeNode {
   readonly children: readonly ActorTreeNode[]
 }
 
-/** Totals across all threads. `actors` is the current number; the others are cumulative. */
+/** Actor statistics, summed over all threads. `actors` is a gauge, and the other fields are counters. */
 export interface SystemCounters {
   readonly deadLetters: number
   readonly restarts: number

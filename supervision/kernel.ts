@@ -35,7 +35,7 @@ export interface ActorRuntimeOptions {
   readonly crashed?: ((path: string, error: string) => void) | undefined
   /** The path prefix of this thread's top-level actors. Empty in the main thread. */
   readonly base: string
-  /** The first incarnation number. Each worker gets its own range. */
+  /** The first `uid` that this thread gives to an actor. Each thread uses a different range. */
   readonly uidBase: number
 }
 
@@ -51,16 +51,16 @@ export class ActorRuntime {
   readonly queue: RunQueue
   readonly tree: NactSystem
   readonly nact: NactAdapter
-  /** Supervises the top-level actors. The system ends if it crashes. */
+  /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorCell
   readonly deadLetters = new Map<DeadLetterReason, number>()
   messages = 0
   restarts = 0
   /** Child threads, by the path of their actor. */
   readonly threads = new Map<string, ThreadLink>()
-  /** The link to the parent thread, and the root path of this thread. Undefined in the main thread. */
+  /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
   uplink: { readonly link: ThreadLink; readonly rootPath: string } | undefined
-  /** The last counters that each child thread reported, by the uid of its actor. */
+  /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
   readonly threadCounters = new Map<number, ThreadCounters>()
   #retired: ThreadCounters = zeroCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
@@ -78,7 +78,7 @@ export class ActorRuntime {
     this.crashed = options.crashed
     this.#uid = options.uidBase
     this.queue = new RunQueue(options.environment)
-    // nact silently replaces a system of the same name, so names must be unique.
+    // The nact library silently replaces an actor system that has the same name, so append a unique number.
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
     const tree = findNact(name)
@@ -155,8 +155,8 @@ export class ActorRuntime {
   }
 
   /**
-   * Calls `onExit` once, immediately if the target does not exist. With `isEarly`, a crash is reported before the
-   * cleanup.
+   * Calls `onExit` once when the target actor exits, or immediately if it does not exist. If `isEarly` is true, a crash is
+   * reported before the actor has cleaned up.
    */
   watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly = false): Cancel {
     const cell = this.#cells.get(target.path)
@@ -216,7 +216,7 @@ export class ActorRuntime {
     return [...threads, own].reduce(addCounters, zeroCounters)
   }
 
-  /** Keeps the cumulative counters of an exited thread and drops its actor count. */
+  /** Adds the counters of an exited thread to the running totals, except for its number of actors. */
   retire(uid: number): void {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
@@ -224,7 +224,7 @@ export class ActorRuntime {
     this.#retired = addCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
-  /** Calls `onEnded` when the guardian and all other actors have exited. */
+  /** Calls `onEnded` when the root supervisor and all other actors have exited. */
   onEnd(onEnded: (exit: Exit) => void): void {
     const { exit } = this.guardian
     if (this.guardian.phase === "dead" && exit !== undefined) return onEnded(exit)

@@ -4,11 +4,12 @@ import { Fifo } from "./fifo.ts"
 export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
 /**
- * A message from the runtime: a timer, an exit or a started child. It is built when it is dequeued, so a cancelled
- * timer delivers nothing. These messages are bounded by their sources and do not count against the capacity.
+ * A message that the runtime sends to an actor when a timer fires, a watched actor exits or a child starts. The content is
+ * built on delivery, so a timer that was cancelled meanwhile delivers nothing. These messages cannot flood a mailbox, so they
+ * do not count against its capacity.
  */
 export interface SystemMessage {
-  /** Builds the message. Returns undefined if it was cancelled. */
+  /** Builds the message to deliver. Returns undefined if its timer or watch was cancelled. */
   open(): { readonly message: unknown } | undefined
 }
 
@@ -78,7 +79,10 @@ export class Mailbox {
     }
   }
 
-  /** Drops the oldest message. System messages are requeued, so that a flood cannot displace them. */
+  /**
+   * Drops the oldest message that an actor sent. Timer and exit notifications are never dropped; they move to the back of the
+   * queue.
+   */
   #dropOldestMessage(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
     for (let count = lane.length; count > 0; count--) {
       const item = lane.shift()

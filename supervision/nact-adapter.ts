@@ -42,7 +42,7 @@ export class NactAdapter {
     )
   }
 
-  /** Replaces an actor that nact's `spawn` created by a supervised actor with the same function and properties. */
+  /** Takes an actor that was created with the nact library's `spawn`, and replaces it with an equivalent supervised actor. */
   adopt(parent: ActorCell, spawned: NactActor): void {
     spawned.initializeState = () => {}
     spawned.setTimeout = () => {}
@@ -55,7 +55,7 @@ export class NactAdapter {
     spawned.reference = this.ref(ref)
   }
 
-  /** The behaviour of an actor made by nact's `spawn`: its function, called as nact would call it. */
+  /** Adapts an actor that was created with the nact library's `spawn` to our `Actor` interface. */
   readonly #plainActor: Actor<NactActor, { readonly spawned: NactActor; readonly state: unknown }, unknown> = {
     kind: "nact",
     start: (spawned, context) => {
@@ -94,7 +94,7 @@ export class NactAdapter {
     }
   }
 
-  /** Adds the system name to the references in a message, as nact's `dispatch` requires. */
+  /** Converts the actor references in a message to the nact library's format, which includes the name of the actor system. */
   #convertRefs(message: unknown): unknown {
     if (typeof message !== "object" || message === null || !Object.values(message).some(isActorRef)) return message
     return Object.fromEntries(
@@ -102,7 +102,10 @@ export class NactAdapter {
     )
   }
 
-  /** Returns a target for a reference without a local actor: another thread, a pending `ask`, or an exited actor. */
+  /**
+   * Returns a stand-in that lets nact send to a recipient that is not an actor of this thread: an actor in another thread,
+   * the reply address of a pending `ask`, or an actor that has exited.
+   */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),

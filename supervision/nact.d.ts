@@ -16,7 +16,7 @@ declare module "nact/lib/actor.js" {
   }
   interface System extends Parent {
     readonly name: string
-    /** Resolves a reference. */
+    /** Returns the actor that an actor reference points to, or undefined if there is none. */
     find(reference: unknown): Target | undefined
     stop(): void
   }
@@ -26,7 +26,7 @@ declare module "nact/lib/actor.js" {
     readonly path: object
     readonly system: System
     readonly children: Map<string, Actor>
-    /** The return value of `spawn`. */
+    /** The actor reference that nact's `spawn` returns for this actor. */
     reference: object
     stopped: boolean
     childSpawned(child: Actor): void
@@ -39,7 +39,7 @@ declare module "nact/lib/actor.js" {
     processNext(): void
     handleFault(message: unknown, sender: unknown, error: unknown): void
     stop(): void
-    // The arguments of `spawn`.
+    // nact stores the arguments of its `spawn` function in the following fields.
     readonly f: (state: unknown, message: unknown, context: object) => unknown
     readonly initialState: unknown
     readonly initialStateFunc: ((context: object) => unknown) | undefined

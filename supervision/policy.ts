@@ -11,7 +11,7 @@ export const defaultPolicy: SupervisionPolicy = {
 /** The state of a child that restart decisions depend on. */
 export interface SupervisedChild {
   readonly restart: RestartType
-  /** The number of consecutive restarts without a stable period between them. */
+  /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
   /** The monotonic time at which `start` succeeded. Undefined until then. */
   readonly readySinceMs: number | undefined
@@ -19,7 +19,10 @@ export interface SupervisedChild {
 
 export interface Supervisor {
   readonly policy: SupervisionPolicy
-  /** The children in start order. The runtime shares this map, because a copy for each crash would be too slow. */
+  /**
+   * The children in start order. This is the runtime's own map and not a copy, because copying it on each crash would be too
+   * slow.
+   */
   readonly children: ReadonlyMap<string, SupervisedChild>
   /** The monotonic times of the restarts within the intensity window. */
   readonly recentMs: readonly number[]
@@ -29,14 +32,14 @@ export type SupervisorEffect =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
-  /** Starts the children in order, after all stops and the delay. */
+  /** Starts the children in order, once the `stop` effects have finished and `afterMs` has passed. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
-  /** The supervisor crashes, and its own supervisor handles that. */
+  /** The restart limit is exceeded. The supervisor crashes, which passes the failure to its own supervisor. */
   | { readonly kind: "give-up"; readonly error: string }
 
 /**
- * Decides how a supervisor reacts to the exit of child `id`. Pure. The caller stores the `failures` of the start effect
- * for that child.
+ * Decides which children to stop and restart after child `id` has exited. The function has no side effects: the caller
+ * applies the returned effects, and stores the `failures` count of the `start` effect on that child.
  */
 export function onExit(
   supervisor: Supervisor,

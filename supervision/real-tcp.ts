@@ -32,7 +32,7 @@ export const createTcpConnector =
     const prepared = validationError === undefined ? prepare(to) : err(validationError)
     if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
-    // For an unnumbered target, `host` is the discovered router. Strip its zone.
+    // With BGP unnumbered, `host` is the discovered router's link-local address. Remove its `%interface` suffix.
     const remote = { address: host.split("%")[0] ?? host, port: to.port }
     return startConnection(prepared.value, to, on, () => socket.connect({ host, port: to.port }), remote)
   }
@@ -87,7 +87,7 @@ function startConnection(
   return connection
 }
 
-/** A listening server with socket options that Node lacks. */
+/** A listening TCP server, with functions that set socket options which Node does not support. */
 export interface PreparedListener {
   readonly server: net.Server
   readonly port: number
@@ -119,14 +119,17 @@ function acceptConnection(
   // The peer has already disconnected.
   if (remote === undefined) return void socket.destroy()
   const connection = wrapSocket(socket, remote)
-  // Cache the local address while the socket is open.
+  // Reading `local` caches the local address, which is no longer available once the socket has closed.
   void connection.local
   const handlers = on.connection(setMinimumTtl === undefined ? connection : addMinimumTtl(connection, setMinimumTtl))
   forwardEvents(socket, handlers)
   handlers.opened()
 }
 
-/** Extends the connection through its prototype, so that its getters stay live. */
+/**
+ * Adds `setMinimumTtl` to a connection. The result inherits from the connection, because a copy would freeze its getters'
+ * values.
+ */
 const addMinimumTtl = (
   connection: TcpConnection,
   setMinimumTtl: NonNullable<TcpConnection["setMinimumTtl"]>,
@@ -160,7 +163,7 @@ function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
   let local: Endpoint | undefined
   let zone: string | undefined
   return {
-    // The local end is cached, because Node clears it on close and the status of a closed session includes it.
+    // Cache the local address and port. Node clears them when the socket closes, but a closed BGP session still reports them.
     get local() {
       if (local !== undefined) return local
       // Strip the zone from a link-local address.

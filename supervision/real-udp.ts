@@ -57,7 +57,7 @@ export const openUdp: Network["openUdp"] = (at, on) =>
     }
   })
 
-/** A synchronous `lookup` that accepts only IP addresses, so that datagrams stay in order. */
+/** Replaces the socket's DNS lookup. It accepts only IP addresses and answers synchronously, so datagrams are sent in order. */
 function lookUpLiteral(
   address: string,
   _options: unknown,

@@ -7,11 +7,11 @@ declare const accepts: unique symbol
 export interface ActorRef<in M> {
   /** Where the actor runs: `main`, or the id of a thread. */
   readonly thread: string
-  /** Full path in the tree, across threads: `/speaker/layer2/eth0`. */
+  /** The actor's full path in the actor tree of all threads, such as `/speaker/layer2/eth0`. */
   readonly path: string
   /**
-   * The ID of the actor's incarnation, which changes at each restart. 0 refers to the current actor at the path, so
-   * that the reference survives restarts.
+   * Identifies one run of the actor, and changes at each restart. The value 0 means whichever actor currently runs at `path`,
+   * so such a reference stays valid across restarts.
    */
   readonly uid: number
   readonly [accepts]?: (message: M) => void

@@ -15,7 +15,7 @@ const slowMs = 0.1
 export class RunQueue {
   readonly #environment: Environment
   readonly #ready = new Fifo<Runnable>()
-  /** The queued starts, exits and stops. They run before messages, so that a shutdown is fast under load. */
+  /** Queued tasks that start or stop actors. They run before messages, so that a shutdown is fast even under load. */
   readonly #lifecycle = new Fifo<Runnable>()
   #afterSlice: (() => void)[] = []
   #isArmed = false
@@ -55,8 +55,8 @@ export class RunQueue {
   }
 
   /**
-   * Returns true if the slice has time for another message. Reading the clock costs more than most messages, so it is
-   * read only every few messages unless they are slow.
+   * Returns true if the current time slice has time left for another message. Reading the clock takes longer than handling
+   * most messages, so the clock is read only every few messages while they are fast.
    */
   mayContinue(): boolean {
     if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false

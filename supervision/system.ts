@@ -31,7 +31,7 @@ export interface System {
   ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<ActorTreeNode>
-  /** Converts a reference for nact's `dispatch`, `query`, `stop` and `spawn`. */
+  /** Converts an actor reference to the format that the nact library's `dispatch`, `query`, `stop` and `spawn` accept. */
   nactRef<M>(to: ActorRef<M>): Ref<M>
   /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>

@@ -9,7 +9,7 @@ import type { ActorRef } from "./reference.ts"
 import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
 import type { Cancel } from "./environment.ts"
 
-/** The `workerData` of a thread. */
+/** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface ThreadStartData {
   readonly thread: string
   readonly path: string
@@ -103,7 +103,7 @@ class ThreadCell extends ActorCell {
   }
 }
 
-/** One worker, from its creation to its exit. */
+/** Manages one worker thread from its creation to its exit. */
 class ThreadHost {
   link: ThreadPort | undefined
   readonly #kernel: ActorRuntime
@@ -144,10 +144,11 @@ class ThreadHost {
       })
       await this.#awaitUnlessCancelled(Promise.race(hung))
     }
-    // A random range makes it unlikely that two workers use the same uids.
+    // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
     const startData: ThreadStartData = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
-    // `io/` opens descriptors without `fs` and tracks them itself. Node would warn when `fs` closes one.
+    // The code in `io/` opens file descriptors by system calls. With Node's descriptor tracking on, closing one would print a
+    // warning.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadPort({
@@ -229,7 +230,8 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // If this thread was blocked, the reply may already be queued. It is read before the next immediate.
+      // If this thread was blocked, the timeout can fire while the reply is already queued. Wait one more event loop
+      // iteration for it.
       const { environment } = this.#kernel
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {
@@ -264,14 +266,14 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // The thread's root is the same actor as our cell, which is counted here.
+    // Subtract the worker's top-level actor, because the parent thread already counts its proxy.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }
 
   /**
-   * Pings the worker. The timeout counts timer ticks, so that a pause of this thread is not blamed on the worker. Pings
-   * to all workers are aligned to save wake-ups.
+   * Pings the worker to detect a hang. The timeout counts pings instead of elapsed time, so that the worker is not terminated
+   * because the parent thread was paused. All workers are pinged at the same moment, to reduce wake-ups.
    */
   #ping(): void {
     const { everyMs } = this.#thread.liveness

@@ -7,7 +7,7 @@ import type { Cancel } from "./environment.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The part of the window that is reserved for urgent messages. */
+/** The number of slots in the flow control window that only urgent messages may use. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
@@ -96,7 +96,7 @@ export class ThreadPort implements ThreadLink {
     this.#unacknowledged = 0
   }
 
-  /** Sends a control message immediately, so that a pong does not wait for the end of the time slice. */
+  /** Sends a lifecycle message to the other thread at once instead of batching it, so that replies to pings are not delayed. */
   control(message: ThreadControl): void {
     if (this.#exit === undefined) this.#options.post([message])
   }

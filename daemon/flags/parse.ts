@@ -12,7 +12,7 @@ export interface Flag {
   readonly help: string
 }
 
-/** A flag whose kind follows from the type of its default. Without a default, it is an empty text. */
+/** A flag whose type is inferred from its default value. A flag without a default is a string flag that defaults to "". */
 export type FlagDefinition = Omit<Flag, "kind" | "default"> & { readonly default?: string | number | boolean }
 
 /** Completes each definition with its kind, and its default as text. */

@@ -30,7 +30,10 @@ export interface FrrFilesOptions {
 }
 
 export interface FrrFilesHost extends FrrHost {
-  /** Sets the `bgpextras` text to append. Nothing is written before the first call, so that active extras are not lost. */
+  /**
+   * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. The file is not written
+   * before the first call, so that a restarted speaker does not remove that configuration from FRR.
+   */
   readonly extras: (text: string) => void
   stop(): void
 }
@@ -52,7 +55,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   const listeners = new Set<(status: FrrStatus) => void>()
   let desired: FrrConfiguration | undefined
   let extras: string | undefined
-  /** The configuration that was last passed to the reloader. */
+  /** The FRR configuration that was last written to `frr.conf`. */
   let written: { readonly text: string; readonly configuration: FrrConfiguration } | undefined
   let active: FrrConfiguration | undefined
   /** True while a reload of FRR is in progress. */
@@ -168,7 +171,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   cancelSessionPoll = time.after(0, pollSessions)
   return {
     desire(configuration) {
-      // Without a file, there is no configuration of a previous run to remove.
+      // If there is no configuration and no `frr.conf` from an earlier run, there is nothing to write or to clear.
       if (configuration === undefined && readOptionalFile(files.configuration) === undefined) return
       desired = configuration ?? { routers: [], bfdProfiles: [] }
       scheduleWrite()

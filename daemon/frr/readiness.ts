@@ -3,7 +3,7 @@ import type { ClientClock } from "../../kubernetes/client/time.ts"
 
 /** The minimum wait before the speaker is ready. FRR learns of the peers a moment after the speaker does. */
 const minWaitMs = 1_000
-/** The maximum wait for BGP sessions, so that an unreachable router does not block a rolling update. */
+/** The longest that readiness waits for BGP sessions, so that an unreachable router does not block a rolling update. */
 const maxWaitMs = 30_000
 
 /**

@@ -2,7 +2,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** The files shared with the reloader, named as in MetalLB's `frr-reloader.sh`. */
+/** The paths of the files that the speaker shares with FRR's reloader sidecar, named as in MetalLB's `frr-reloader.sh`. */
 export interface ReloaderFiles {
   readonly configuration: string
   readonly pid: string
@@ -40,7 +40,7 @@ export function signalReloader(pidFile: string): Result<void, string> {
 }
 
 export interface ReloadStatus {
-  /** The timestamp in the status file and the file's mtime. They tell apart two reloads that end in the same second. */
+  /** Identifies the reload: the timestamp in the status file plus the file's mtime, which is more precise than a second. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }

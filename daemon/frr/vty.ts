@@ -14,7 +14,7 @@ export type FrrDaemon = "watchfrr" | "zebra" | "bgpd" | "bfdd" | "staticd"
  */
 export function queryFrr(directory: string, daemon: FrrDaemon, command: string): Promise<Result<string, string>> {
   const at = path.join(directory, `${daemon}.vty`)
-  // bfdd responds only after `enable`.
+  // FRR's bfdd accepts commands only in privileged mode, so `enable` is sent first.
   const commands = ["enable", command]
   return new Promise((resolve) => {
     const socket = connect(at)

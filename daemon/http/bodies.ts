@@ -2,13 +2,13 @@ import type { IncomingMessage } from "node:http"
 
 interface PendingBody {
   bytes: number
-  /** Aborts the read of this body. Undefined once the body is complete. */
+  /** Stops reading this request body and closes the connection. Undefined once the whole body has arrived. */
   drop: (() => void) | undefined
 }
 
 export interface RequestBody {
   readonly text: string
-  /** Returns the body's size to the memory budget. */
+  /** Stops counting this body against the memory limit for all request bodies. Call it after handling the request. */
   readonly release: () => void
 }
 
@@ -31,7 +31,7 @@ export class BodyReader {
     this.#onRefused = onRefused
   }
 
-  /** Returns undefined, and closes the connection, if the body was dropped or the client disconnected. */
+  /** Reads a request body. If the body is dropped or the client disconnects, closes the connection and returns undefined. */
   read(request: IncomingMessage): Promise<RequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []

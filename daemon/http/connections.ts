@@ -45,7 +45,7 @@ export class ConnectionLimiter {
     if (all.length > this.#limits.total) this.#evict(selectBusiestSource(all), connection, "connections")
   }
 
-  /** Protects the connection from eviction until the returned function is called. */
+  /** Marks the connection as busy, so that it is not closed to make room for others. The returned function removes the mark. */
   protect(socket: Endpoints): () => void {
     const connection = this.#open.get(getConnectionKey(socket))
     if (connection === undefined) return () => undefined
@@ -75,8 +75,8 @@ function selectBusiestSource(all: readonly Connection[]): readonly Connection[] 
 type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
 
 /**
- * Identifies a connection by its endpoints, because TLS and HTTP/2 wrap the socket object. A Unix socket is its own
- * key.
+ * Returns a map key for a connection, made of its addresses and remote port. The socket object cannot be the key, because TLS
+ * and HTTP/2 wrap it. Unix sockets have no addresses, so for them the key is the socket object.
  */
 const getConnectionKey = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket

@@ -57,7 +57,7 @@ interface Opening {
   readonly onOpened: ((server: HttpServer) => void) | undefined
 }
 
-/** One port, which is retried until it is open. */
+/** An HTTP port of a daemon. If the port cannot be opened, opening is retried until it succeeds. */
 export class HttpPort {
   readonly #name: string
   readonly #opening: Opening
@@ -87,7 +87,7 @@ export class HttpPort {
 
   async #open(): Promise<void> {
     const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
-    // Issuing a certificate can take a minute, and `close` does not wait for that.
+    // `close` may have been called while the port was opening, which can take a minute if a certificate must be generated.
     if (this.#isClosed) return opened.ok ? opened.value.close() : undefined
     if (opened.ok) {
       this.#server = opened.value

@@ -1,6 +1,6 @@
 import * as pprof from "pprof-format"
 
-/** One call stack with what was measured in it. */
+/** One sample of a profile: a call stack and its measured values, such as CPU time. */
 export interface StackSample {
   /** The frames of the call stack, innermost first. */
   readonly frames: readonly StackFrame[]

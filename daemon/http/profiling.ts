@@ -6,7 +6,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
 import { type HandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
-/** Go's default sampling rates: 100 Hz for CPU, and every 512 KiB for the heap. */
+/** The interval between CPU samples. It gives 100 Hz, which is Go's default, like the 512 KiB between heap samples. */
 const cpuPeriodUs = 10_000
 const heapPeriodBytes = 512 * 1024
 const maxSeconds = 300
@@ -76,7 +76,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
   for (const [i, id] of samples.entries()) {
     const total = measured.get(id) ?? { count: 0, us: 0 }
     total.count++
-    // A sample accounts for the time until the next one.
+    // Attribute the time between this sample and the next one to this sample's call stack.
     total.us += Math.max(0, timeDeltas[i + 1] ?? 0)
     measured.set(id, total)
   }
@@ -85,7 +85,7 @@ async function recordCpuProfile(session: Session, durationMs: number): Promise<P
     const frames: StackFrame[] = []
     for (let at = byId.get(id); at !== undefined; at = byId.get(parents.get(at.id) ?? 0))
       if (at.callFrame.functionName !== "(root)") frames.push(toStackFrame(at.callFrame))
-    // As in Go, idle time is left out.
+    // Omit the samples in which the thread was idle, as Go's CPU profiles do.
     if (frames[0] !== undefined && frames[0].function !== "(idle)") stacks.push({ frames, values: [count, us * 1000] })
   }
   return {

@@ -6,7 +6,10 @@ import type { Socket } from "node:net"
  * it reports the previous response as finished.
  */
 const maxPerConnection = 2
-/** The limit of open requests on one port. Only HTTP/2 streams can exceed it: a port has at most 500 connections. */
+/**
+ * The maximum number of open requests on one port. Only HTTP/2 clients can reach it, because a port has at most 500
+ * connections.
+ */
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
 
@@ -31,7 +34,10 @@ export class RequestQueue {
     this.#onRefused = onRefused
   }
 
-  /** Calls `handle` later, unless the request is dropped. One request runs per event loop iteration, so watches are never starved. */
+  /**
+   * Queues a request, and calls `handle` when its turn comes unless it was dropped. One request is handled per event loop
+   * iteration, so that a flood of requests does not delay Kubernetes watches.
+   */
   add(request: IncomingMessage, response: ServerResponse, handle: () => void): void {
     if (request.httpVersionMajor < 2 && !this.#admitHttp1(request.socket, response)) return
     const open = { unsentBytes: 0, handle }
@@ -43,11 +49,14 @@ export class RequestQueue {
     this.#schedule()
   }
 
-  /** Accounts for a response body until the client has read it. Over budget, the oldest unread responses are dropped. */
+  /**
+   * Counts a response body against the memory limit until the client has read it. If the limit is exceeded, the oldest unread
+   * responses are dropped.
+   */
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)
     if (open === undefined) return
-    // The new response does not count yet, so that a single large one is always sent.
+    // Drop old responses before counting the new one, so that a single response above the memory limit is still sent.
     for (const [other, { unsentBytes }] of this.#open) {
       if (this.#unsentBytes <= maxUnsentBytes) break
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
@@ -65,7 +74,8 @@ export class RequestQueue {
       return true
     }
     this.#onRefused("pipelining")
-    // Node would parse the thousands of requests that it has already read. It has no public way to stop that.
+    // Node may have buffered thousands of pipelined requests on this socket. Stop its HTTP parser through a private field,
+    // because no public API does that.
     const { parser } = socket as { parser?: { onIncoming: () => number } | null }
     if (parser) parser.onIncoming = () => -1
     socket.destroy()
@@ -76,7 +86,7 @@ export class RequestQueue {
   #track(socket: Socket): Set<ServerResponse> {
     const responses = new Set<ServerResponse>()
     this.#byConnection.set(socket, responses)
-    // A response that waits behind another one gets no `close` event of its own.
+    // Node emits no `close` event for a response that is queued behind another, so clean up when the socket closes.
     socket.once("close", () => {
       for (const response of responses) this.#remove(response)
     })

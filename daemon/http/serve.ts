@@ -195,7 +195,7 @@ function checkHead(
   return Number(length) > rules.limitBytes ? textResponse("the body is too large", 413) : undefined
 }
 
-/** Sends the response. If `unread` has a body, its connection is closed. */
+/** Sends the response. `unread` is the request if its body was not read. If it has a body, the connection is then closed. */
 function send(response: http.ServerResponse, result: HandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = result
   const shouldClose = unread !== undefined && hasBody(unread)

@@ -60,7 +60,7 @@ export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly 
     labels,
     sum(({ prefixesSent }) => prefixesSent),
   )
-  // frr-k8s exports its message counters itself.
+  // Omit the message counters if no session has any. With the frr-k8s backend, frr-k8s exports them itself.
   const sumIfCounted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
   to.counter(
@@ -83,7 +83,7 @@ function groupByPeer<Session extends BgpSessionCounters>(sessions: readonly Sess
   const groups = Map.groupBy(sessions, ({ address, port, transport }) =>
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),
   )
-  /** Returns one sample for each group of sessions, except where `value` returns undefined. */
+  /** Returns one metric sample for each peer and VRF. A peer is omitted if `value` returns undefined for its sessions. */
   const samples = (value: (group: readonly Session[]) => number | undefined): MetricSamples =>
     [...groups].flatMap(([key, group]) => {
       const result = value(group)

@@ -2,7 +2,7 @@ import type { HistoryMetrics } from "../../actors/history/messages.ts"
 import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
 import type { GossipCounters } from "../../cluster/messages.ts"
 
-/** Exports the size and the counters of the history. */
+/** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
 export function exportHistoryMetrics(
   to: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
@@ -25,7 +25,7 @@ export function exportGossipMetrics(to: MetricsExporter, counters: GossipCounter
   to.counter("troupe_gossip_refused_total", help, ["reason"], toSamplesByKey(counters.errors))
 }
 
-/** Exports the probe requests by outcome. */
+/** Exports the number of requests to run diagnostic probes, by outcome. */
 export function exportProbeMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
 }

@@ -10,7 +10,7 @@ export interface ActiveControllerMetrics {
   readonly writer: StatusWriterMetrics
 }
 
-/** Returns the work queues under the names of MetalLB's controllers. Status writes have their own queue. */
+/** Returns the metrics of the controller's work queues, named after MetalLB's controllers, plus a queue for status writes. */
 export const listControllerWorkQueues = ({
   allocator: { deciding, configuring },
   writer,
@@ -22,7 +22,7 @@ export const listControllerWorkQueues = ({
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
 export function exportControllerClientMetrics(to: MetricsExporter, active: ActiveControllerMetrics | undefined): void {
-  // As in MetalLB, each failed write counts as an update and as an error.
+  // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
   exportClientMetrics(to, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,

@@ -45,7 +45,10 @@ function watchEventLoop(registry: prom.Registry): void {
   }
 }
 
-/** Returns the `process_*` and `nodejs_*` metrics. Sampling starts at the first call, which saves 5 MB without scrapes. */
+/**
+ * Returns the `process_*` and `nodejs_*` metrics. Measuring starts at the first call, so a daemon that is never scraped saves
+ * 5 MB of memory.
+ */
 export function exportProcessMetrics(): Promise<string> {
   watched ??= watchProcess()
   return watched.metrics()

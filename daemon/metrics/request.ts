@@ -12,7 +12,7 @@ export function exportRequestMetrics(to: MetricsExporter, host: string, requests
     ["code", "host", "method"],
     [...byOutcome].map(([key, group]) => {
       const [method = "", code = ""] = key.split(" ")
-      // client-go uses `<error>` for a request without a response.
+      // As in client-go, the `code` label is `<error>` for a request that got no response.
       return [[code === "unreachable" ? "<error>" : code, host, method], sum(group.map(({ count }) => count))]
     }),
   )

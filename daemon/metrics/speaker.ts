@@ -84,7 +84,7 @@ export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics)
   ]
 }
 
-/** Exports the metrics of election policies. */
+/** Exports the metrics of election policies, which change how the node that announces a layer 2 address is chosen. */
 function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
   to.gauge(
     "troupe_layer2_election_policies",

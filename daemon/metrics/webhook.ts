@@ -31,7 +31,7 @@ export function instrumentWebhooks(
 
   function addInFlight(path: string, more: 1 | -1): void {
     const now = (inFlight.get(path) ?? 0) + more
-    // Unknown paths are forgotten, so that clients cannot grow the map.
+    // Delete the entry of a path that is not a webhook, so that requests for random paths cannot fill the map.
     if (now === 0 && !requests.has(path)) inFlight.delete(path)
     else inFlight.set(path, now)
   }

@@ -1,7 +1,7 @@
 import type { WitnessStatus } from "../../actors/announcer/messages.ts"
 import { type MetricsExporter, toSingleSample } from "./exporter.ts"
 
-/** Exports the witness metrics, if a witness is configured. */
+/** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
 export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus | undefined): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, yielded, counts } = witness

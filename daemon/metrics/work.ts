@@ -2,13 +2,13 @@ import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ReconcilerCounts } from "../../kubernetes/client/reconciler.ts"
 import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
-/** A work queue, named after the corresponding controller of MetalLB. */
+/** The counters of one work queue. `name` is the name of the MetalLB controller that does the same work. */
 export interface WorkQueueMetrics {
   readonly name: string
   readonly counts: WorkQueueCounts
-  /** How many keys may be worked on at once. */
+  /** The number of queue items that can be processed concurrently. */
   readonly workers: number
-  /** True if the work is done inline, without a queue. */
+  /** True if items are processed at once instead of being queued. */
   readonly isUnqueued?: boolean
 }
 
@@ -28,7 +28,7 @@ export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQu
     "workqueue_depth",
     "Current depth of workqueue by workqueue and priority",
     [...labels, "priority"],
-    // As in MetalLB, the priority label is empty.
+    // The `priority` label is always empty, as in MetalLB.
     queues.map(({ name, counts }) => [[name, name, ""], counts.depth]),
   )
   to.counter(

@@ -8,7 +8,7 @@ export const start = (args: readonly string[]): Promise<never> =>
       role: "speaker",
       description: "announces the addresses of Services from this node",
       flags: speakerFlags,
-      // The speaker uses the host network, so other addresses would expose the port.
+      // Listen on loopback only. The speaker uses the host network, so any other address would be reachable from outside.
       healthHost: "127.0.0.1",
       run: async (context) => (await import("../speaker.ts")).runSpeaker(context),
     },

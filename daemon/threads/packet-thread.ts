@@ -8,11 +8,14 @@ import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
 export interface PacketThreadConfig extends CommonThreadConfig {
-  /** The table of open sockets, from `createDescriptorTable()`. A restarted thread closes those of its predecessor. */
+  /** The file descriptors that the thread has open, from `createDescriptorTable()`. After a crash, the new thread closes them. */
   readonly descriptors: SharedArrayBuffer
 }
 
-/** Runs an actor as the root of this thread, on a poll loop with packet sockets. `extend` adds to its environment. */
+/**
+ * Runs an actor as the top-level actor of this worker thread, with an event loop that supports raw packet sockets. `extend`
+ * returns additions to the actor's environment.
+ */
 export function servePacketThread<Config, State, Message>(
   actor: Actor<Config, State, Message>,
   extend?: (loop: PollLoop, config: PacketThreadConfig) => EnvironmentOverrides,

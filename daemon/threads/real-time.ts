@@ -4,15 +4,15 @@ import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
 export interface RealTimeThreadConfig extends CommonThreadConfig {
-  /** Optional shared counter of lost real-time priority, from `createStepDownCounter`. */
+  /** Counts how often the thread has lost its real-time priority. It is created by `createStepDownCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
-/** Creates a counter of lost real-time priority, which a worker increments and the main thread reads. */
+/** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
 export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
 export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
-/** Returns the environment's `realTime` switch. Without CAP_SYS_NICE the thread keeps its normal priority. */
+/** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
 export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (isEnabled: boolean) => void {
   const log = createThreadLog(config)
   const priority = new ThreadPriority(timers, ({ isRealTime, share }) => {

@@ -6,11 +6,12 @@ import { UserError } from "../../common/user-error.ts"
 import type { FlagValues } from "../flags/parse.ts"
 import { parseWitness } from "./address.ts"
 
-/** The environment variable with the password of the witness. */
+/** The environment variable with the password of the witness, the Redis server that detects split brains. */
 export const witnessPasswordVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**
- * Returns the configured witness, or undefined if there is none. It connects on first use.
+ * Returns a client for the witness, the Redis server that detects split brains, or undefined if none is configured. The
+ * client connects on first use.
  * @throws {UserError} if a flag is invalid.
  */
 export function openWitness(
@@ -40,7 +41,10 @@ export function openWitness(
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
 
-/** Opens the store on first use, and again after each failure, because the credential files may appear late or change. */
+/**
+ * Returns a witness client that connects on first use. It connects anew after each failure, because the password and CA files
+ * may appear late or change.
+ */
 function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): WitnessStore {
   let opened: Promise<WitnessStore> | undefined
   const close = () => {

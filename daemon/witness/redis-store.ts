@@ -18,8 +18,8 @@ const commandWithinMs = 1500
 const reconnectMs = { first: 200, max: 10_000 }
 
 /**
- * Creates a witness store on Redis, and loads ioredis on demand. Exchanges fail at once while disconnected, because the
- * actor retries.
+ * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
+ * disconnected, requests fail at once instead of being queued, because the caller retries.
  */
 export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
   const { Redis } = await import("ioredis")
@@ -39,7 +39,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   } satisfies RedisOptions
   const redis: Redis = new Redis(options)
   let lastError = "not connected"
-  // Failed exchanges report this error. Without a listener, it would end the process.
+  // Remember the error, to report it when a request fails. An `error` event without a listener would end the process.
   redis.on("error", (error: Error) => void (lastError = redactError(error, connection.password)))
   let connecting: Promise<void> | undefined
   const ensureConnected = async () => {
@@ -53,7 +53,8 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   ): Promise<readonly WitnessResponse[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
-    // The scripts are pipelined, so an exchange takes one round trip. Each is short, so that Redis can serve other clients.
+    // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
+    // are pipelined, so they take one round trip.
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
       const { keys, args } = buildScriptArguments(prefix, claimant, batch)
@@ -88,7 +89,7 @@ function redactError(error: unknown, password: string | undefined): string {
   return password ? text.replaceAll(password, "…") : text
 }
 
-/** Validates the reply, because another program may use the same keys. */
+/** Parses the reply of the Lua script. It is validated, because another program may have written to the same Redis keys. */
 function parseResponses(reply: unknown, expected: number): readonly WitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {

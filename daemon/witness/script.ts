@@ -1,9 +1,10 @@
 /**
- * The Lua script that updates claims atomically. Each address has two keys: a hash of claims by node
- * (`epoch:since:renewed:MACs`) and an epoch counter. The argument for an address is 0 for a new claim, the previous
- * epoch to renew it, -1 to read, or -2 to release.
- * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. A lost counter resumes from the
- * epochs that the nodes send.
+ * The Lua script that atomically updates claims in Redis. A claim records that a node announces an address. Its epoch is a
+ * sequence number, which is higher for newer claims.
+ * Each address has two keys: a hash of claims by node (`epoch:since:renewed:MACs`) and an epoch counter. The argument for an
+ * address is 0 to make a new claim, the claim's epoch to renew it, -1 to only read, or -2 to release the claim.
+ * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. If Redis loses the counter, counting
+ * resumes from the epochs that the nodes send.
  */
 export const claimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]

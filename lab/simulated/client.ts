@@ -20,7 +20,8 @@ export function getClientInterface({ packets }: Environment): NetworkInterface {
 }
 
 /**
- * Returns a client whose requests end with address resolution, because the simulated nodes run no application.
+ * Returns a lab client that only resolves the address by ARP or NDP and sends no HTTP request, because simulated nodes run no
+ * HTTP server.
  * @throws {Error} if the host cannot open a packet socket.
  */
 export function createSimulatedClient(
@@ -75,7 +76,7 @@ export function createSimulatedClient(
       return { ok: true, text: `${name} reply from ${macs.get(owner) ?? owner}`, ms }
     },
     getLearnedMac: async (ip) => neighbors.get(ip),
-    // There is no cache, so each request resolves the address again.
+    // There is nothing to forget: the simulated client sends a new ARP or NDP request every time.
     forgetMac: async () => undefined,
   }
 }

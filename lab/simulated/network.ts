@@ -12,14 +12,14 @@ const tickMs = 5
 /** The maximum simulated time per step. After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
 const maxCatchUpMs = 1_000
 
-/** The lab's Ethernet segment in the simulator of the tests, with a clock that follows real time. */
+/** A lab network that runs in the network simulator instead of network namespaces. The simulated clock follows real time. */
 export class SimulatedNetwork implements LabNetwork {
   readonly kind = "simulated"
   readonly macs = new Map<string, string>()
   readonly client: LabClient
   readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
   readonly #layout: LabLayout
-  /** The IPv4 addresses of the nodes whose link is cut. `#cutGossip` holds those whose gossip is cut. */
+  /** The IPv4 addresses of the nodes whose link was taken down by fault injection. */
   readonly #cutLinks = new Set<string>()
   readonly #cutGossip = new Set<string>()
   readonly #clock: Promise<void>
@@ -76,7 +76,7 @@ export class SimulatedNetwork implements LabNetwork {
     }
   }
 
-  /** Simulates cut gossip by redirecting it to an address that no host has. */
+  /** Wraps a host's sockets so that blocked gossip traffic is sent to an unused address, where it is lost. */
   #filterGossip(host: Host, network: Network): Network {
     const route = <T extends Endpoint>(to: T): T =>
       to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))

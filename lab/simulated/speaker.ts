@@ -63,8 +63,8 @@ export function startSimulatedSpeaker(
 }
 
 /**
- * Replaces the speaker's worker threads by actors in this thread. The probe thread is omitted, because it tests the
- * kernel's data path, which is not simulated.
+ * Makes the actors of the speaker's worker threads run in the current thread. The thread for diagnostic probes is omitted,
+ * because it tests the kernel's packet forwarding, which is not simulated.
  */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({

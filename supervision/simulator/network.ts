@@ -38,8 +38,8 @@ export interface NetworkControl {
   /** Kills only the process. The kernel refuses connections and still answers ARP for the host's addresses. */
   killProcess(host: string): void
   /**
-   * Holds back timers and packets. `machine` acts like a suspended VM. `process` acts like SIGSTOP, so the kernel still
-   * accepts connections and answers ARP.
+   * Pauses a host, which delays its timers and packets. The scope `machine` acts like a suspended VM. The scope `process`
+   * acts like SIGSTOP: the kernel still accepts connections and answers ARP.
    */
   pause(host: string, scope?: "machine" | "process"): void
   resume(host: string): void

@@ -1,7 +1,7 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
 import type { Cancel, Random } from "../environment.ts"
 
-/** One run of a host's process. Its tasks are held while it is paused and dropped when it dies. */
+/** A process on a simulated host. Its callbacks are delayed while it is paused, and discarded when it dies. */
 export interface SimulatedProcess {
   readonly host: string
   isDead: boolean
@@ -20,8 +20,8 @@ interface Task {
 const stepLimit = 20_000_000
 const traceLimit = 200_000
 /**
- * The number of steps per iteration of the event loop, which costs more than most steps. Promises still settle after
- * each step.
+ * The number of simulation steps per iteration of Node's event loop. Steps are batched, because an iteration takes longer
+ * than most steps. Promise callbacks still run after each step.
  */
 const stepsPerRound = 32
 
@@ -99,7 +99,7 @@ export class SimulationScheduler {
     return isBusy
   }
 
-  /** Runs all steps up to `untilMs`. */
+  /** Runs the simulation until the virtual clock reaches `untilMs`. */
   stepAll(untilMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       let isBusy = true

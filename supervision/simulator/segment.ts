@@ -8,7 +8,7 @@ export interface SimulatedInterface {
   /** The name of the interface's broadcast domain. */
   readonly segment: string
   readonly addresses: readonly string[]
-  /** The parent of a VLAN, whose MAC it shares. It must be listed earlier among the host's interfaces. */
+  /** For a VLAN interface, the name of its parent interface, whose MAC address it shares. The parent must be listed first. */
   readonly parent?: string
 }
 
@@ -42,7 +42,7 @@ export class SimulatedSegments {
     this.#fabric = fabric
   }
 
-  /** Attaches a host's interfaces. They keep their MAC addresses across reboots. */
+  /** Connects a host's interfaces to their Ethernet segments. The interfaces keep their MAC addresses across reboots. */
   plug(host: SimulatedHost, interfaces: readonly SimulatedInterface[]): void {
     const macs = new Map(this.#nics.get(host.name)?.map(({ name, mac }) => [name, mac]))
     const nics = interfaces.map((candidate, at) => {
@@ -172,7 +172,7 @@ function classifyFrame(frame: Uint8Array): Envelope {
     "neighbour-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
-    // TCP over raw frames is not simulated.
+    // These two filters never match, because the simulator does not carry TCP in Ethernet frames.
     connection: false,
     "connection-ipv6": false,
   }

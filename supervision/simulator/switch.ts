@@ -9,8 +9,8 @@ export interface NeighbourPacket {
 
 export interface SwitchOptions {
   /**
-   * How the switch itself answers requests from its table. With `suppression`, it gives the learned MAC, as in EVPN
-   * (RFC 9161). With `proxy`, it gives its own MAC and routes by its table (RFC 1027).
+   * Makes the switch answer ARP and NDP requests for addresses that it has learned. With `suppression`, it replies with the
+   * learned MAC, as in EVPN (RFC 9161). With `proxy`, it replies with its own MAC and forwards the traffic (RFC 1027).
    */
   readonly answers?: "suppression" | "proxy"
   /** ARP and NDP packets per second that a port accepts, as with Dynamic ARP Inspection. */
@@ -19,7 +19,7 @@ export interface SwitchOptions {
 
 const proxyMac = "02:00:00:ff:ff:fe"
 
-/** The ARP and NDP handling of a managed switch. Its table never ages. */
+/** Simulates how a managed switch handles ARP and NDP. The IP-to-MAC entries that it learns never expire. */
 export class SimulatedSwitch {
   options: SwitchOptions
   readonly #table = new Map<string, string>()
@@ -29,7 +29,7 @@ export class SimulatedSwitch {
     this.options = options
   }
 
-  /** Returns what happens to a packet from `port`. If the switch replies itself, it does not forward the request. */
+  /** Decides whether the switch forwards, drops or itself answers an ARP or NDP packet that arrives on the switch port `port`. */
   inspect(port: string, packet: NeighbourPacket, nowMs: number): "forward" | "drop" | { readonly replyMac: string } {
     const window = this.#ports.get(port) ?? new RateWindow()
     this.#ports.set(port, window)
@@ -45,7 +45,7 @@ export class SimulatedSwitch {
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
-  /** Returns the MAC that finally receives a packet for `ip` that a client sends to `mac`. */
+  /** Returns the MAC that a packet for `ip` ends up at. This is `mac`, unless `mac` is the switch's own proxy ARP address. */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac
   }

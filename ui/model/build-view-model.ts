@@ -32,18 +32,21 @@ export interface ViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** Fail-overs that the status objects do not show yet, by address. */
+  /** By address, the new announcing node after a fail-over that the ServiceL2Status does not show yet. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
 
-/** Builds the view model from the cluster's objects. Unchanged Services and pools keep their identity between calls. */
+/**
+ * Builds the view model from the cluster's objects. For unchanged Services and pools, it reuses the objects of the previous
+ * call.
+ */
 export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const listKind = (kind: string) => kinds.get(kind) ?? []
-  // Services and their statuses are left out, because there are many, and the configuration does not depend on them.
+  // Only these kinds affect the parsed configuration. Services and their status objects are numerous, and are not needed for it.
   const configurationKinds = [
     "Node",
     "Namespace",
@@ -108,7 +111,7 @@ interface CachedPools {
 /** The latest pool models of each cluster. */
 const pools = new WeakMap<ObjectSet, CachedPools>()
 
-/** Returns the previous pool models if their inputs are unchanged. */
+/** Returns the cached pool models if the inputs in `from` are unchanged. Otherwise calls `fill` and caches its result. */
 function getPoolModels(
   objects: ObjectSet,
   from: CachedPools["from"],
@@ -128,7 +131,7 @@ const compareBy =
 
 const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
 
-/** Returns, for each node with a Pod of the component, whether one is ready. */
+/** Maps each node that runs a speaker or controller Pod, as `component` selects, to whether such a Pod is ready. */
 function getReadinessByNode(
   pods: readonly JsonObject[],
   component: "speaker" | "controller",
@@ -168,8 +171,8 @@ function buildNodeModels(
 const freshMs = 60_000
 
 /**
- * Returns the nodes that a connected speaker cannot reach. Kubernetes reports a powered-off node as Ready for another
- * 40 s.
+ * Returns the nodes that working speakers report as unreachable. The Node's status cannot be used for this, because
+ * Kubernetes reports a powered-off node as Ready for another 40 s.
  */
 function findSilentNodes(reports: readonly JsonObject[], atMs: number): ReadonlySet<string> {
   const freshReports = reports
@@ -178,12 +181,12 @@ function findSilentNodes(reports: readonly JsonObject[], atMs: number): Readonly
   const silent = new Set(
     freshReports.flatMap(({ silentForMs, answered }) => (answered.length > 0 ? [...silentForMs.keys()] : [])),
   )
-  // The last report of a dead node does not count.
+  // Ignore reports from nodes that are unreachable themselves, because those reports are out of date.
   const liveReports = freshReports.filter(({ nodeName, answered }) => answered.length > 0 && !silent.has(nodeName))
   return new Set(liveReports.flatMap(({ silentForMs }) => [...silentForMs.keys()]))
 }
 
-/** Returns the subnet of the node's address, unless it is a host route. */
+/** Returns the subnet that contains one of the node's addresses. Ignores /32 and /128 subnets. */
 const findSegment = (addresses: readonly Ip[], subnets: readonly string[]): string | undefined =>
   subnets.find((text) => {
     const subnet = parsePrefix(text)
@@ -234,11 +237,11 @@ interface ServiceContext {
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** Returns false if the node's speaker is known to be down. */
   readonly mayRun: (node: string) => boolean
-  /** False if the speakers' status objects cannot be read. */
+  /** False if the ServiceL2Status or ServiceBGPStatus objects cannot be read. */
   readonly hasStatuses: boolean
-  /** The sessions that are down, by `getSessionKey`. */
+  /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** A cache key for all fields except `answering`. */
+  /** The other fields except `answering`, serialized. It is compared to decide whether a cached Service model is still valid. */
   readonly text: string
 }
 
@@ -273,7 +276,7 @@ function buildServiceModel(
 ): ServiceModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
-  // The addresses of a Service move together, but are reported separately.
+  // A Service's addresses fail over together, but each fail-over is recorded by address, so remove duplicate nodes.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
   const takeoverReason = moved[0]?.reasons

@@ -24,10 +24,10 @@ export interface FollowClusterOptions {
 
 /** The live state and the history of a cluster. */
 export interface FollowedCluster {
-  /** The context of the kubeconfig, or the lab. */
+  /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly title: string
   readonly objects: ObjectSet
-  /** Returns true once every collection has been listed or has failed. */
+  /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
   readonly model: () => ViewModel
   readonly past: FollowedHistory
@@ -86,7 +86,7 @@ export function followCluster(
   }
 }
 
-/** Returns the addresses of the Service that a status object refers to. */
+/** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
 function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }

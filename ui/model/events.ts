@@ -28,7 +28,10 @@ const bad = new Set<SourcedHistoryEntry["type"]>([
 
 type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
 
-/** Turns history entries into events, both oldest first. A fail-over is one event, however many addresses and nodes it involves. */
+/**
+ * Converts the daemons' history entries to timeline events. Both lists are oldest first. All entries of one fail-over become
+ * a single event.
+ */
 export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
@@ -54,7 +57,7 @@ function toEvent(group: Group): TimelineEvent {
   const [first] = group
   const isSingle = group.length === 1
   return omitUndefined({
-    // The map at this time shows the result of the whole group.
+    // Use the time of the group's last entry, so that selecting the event shows the cluster after all of its changes.
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",

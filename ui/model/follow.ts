@@ -12,9 +12,9 @@ import { setOrDelete } from "../../common/collections.ts"
 /** The objects of a cluster, kept up to date by watches. */
 export interface WatchedObjects {
   readonly objects: ObjectSet
-  /** Returns, by kind, why a collection cannot be read at the moment. */
+  /** Returns the error for each resource kind that cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
-  /** Returns true once every collection has been listed or has failed. */
+  /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
   readonly stop: () => Promise<void>
 }
@@ -55,7 +55,7 @@ export function watchObjects(
   return {
     objects,
     readErrors() {
-      // Only plans use ServiceCIDRs, and clusters before Kubernetes 1.33 have none.
+      // Ignore errors for ServiceCIDRs. Only the preview of manifests uses them, and they do not exist before Kubernetes 1.33.
       const needed = feeds.filter(({ collection }) => collection.kind !== "ServiceCIDR")
       const lost = needed.flatMap(({ feed, collection }) =>
         listReadErrors(feed).map((error) => [collection.kind, error] as const),

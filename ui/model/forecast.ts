@@ -26,7 +26,7 @@ export function estimatePoolExhaustionMs(
   return times.length === 0 ? undefined : Math.min(...times)
 }
 
-/** Returns assignments minus releases in the range. */
+/** Returns the net growth in used addresses of a pool's range: the number assigned minus the number released. */
 function countGrowth({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0

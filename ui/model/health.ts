@@ -7,7 +7,7 @@ export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "rou
   /** True if a controller Pod is ready. Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]
-  /** Errors of the collections that cannot be read. */
+  /** One error message for each resource kind that cannot be read. */
   readonly readErrors: readonly string[]
 }
 
@@ -16,7 +16,10 @@ type LinkedCheck = CheckOutcome & Pick<HealthItem, "view" | "service">
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
 
-/** Computes the verdict with `summarizeChecks`, as `status` and `diagnose` do. A cause that several objects share is one problem. */
+/**
+ * Computes the cluster's overall health, by the same rules as `troupe status` and `troupe diagnose`. A cause that affects
+ * several objects counts as one problem.
+ */
 export function assessHealth(input: HealthInput): Health {
   const checks = [...checkCluster(input), ...checkSessions(input), ...checkServices(input)]
   const { state, failed } = summarizeChecks(checks)

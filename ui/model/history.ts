@@ -14,7 +14,7 @@ import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
-/** The merged, continuously updated history of all daemons. */
+/** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface FollowedHistory {
   /** Returns the latest entries, oldest first. */
   readonly newest: (count: number) => readonly SourcedHistoryEntry[]
@@ -25,12 +25,12 @@ export interface FollowedHistory {
   readonly sessions: () => readonly SessionHistory[]
   /** The subnets of each node's interfaces, by node name. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
-  /** Returns the estimated milliseconds until each growing pool is full. */
+  /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
   readonly stop: () => void
 }
 
-/** Limit for the entries of all daemons together. */
+/** The maximum number of history entries that are kept in memory, for all daemons together. */
 const maxKept = 300_000
 const maxGrouped = 10_000
 const maxShown = 1_000
@@ -51,7 +51,7 @@ export function followHistory(
 ): FollowedHistory {
   const startMs = Date.now()
   const following = new Set<string>()
-  /** The continuation token of each daemon. */
+  /** For each daemon, the cursor from which its next history request continues. */
   const next = new Map<string, string>()
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
@@ -59,7 +59,7 @@ export function followHistory(
   let entries: readonly SourcedHistoryEntry[] = []
   let pending: HistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
-  /** Stops following. It also aborts pending requests, which would keep the process alive. */
+  /** Stops the polling of histories. It also aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
 
   function scheduleDiscovery(delayMs: number): void {
@@ -152,7 +152,7 @@ function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonl
       session.changes.push({ atMs, up: entry.type === "session-up" })
       sessions.set(key, session)
     } else if (entry.type === "started")
-      // A restart ended the speaker's sessions without a history entry.
+      // The speaker has restarted, so its BGP sessions went down even though no history entry says so.
       for (const session of sessions.values())
         if (session.node === node && session.changes.at(-1)?.up === true) session.changes.push({ atMs, up: false })
   }

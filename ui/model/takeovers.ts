@@ -6,11 +6,14 @@ const betweenStatusesMs = 1_000
 /** The node that answers ARP and NDP for an address. */
 export interface Layer2Announcer {
   readonly node: string
-  /** The reason for the takeover, if one was recorded. */
+  /** The reason why the node took over the address, if the history records one. */
   readonly reasons?: string
 }
 
-/** Tracks fail-overs from the speakers' histories. The status objects follow about 5 s later, when gossip has converged. */
+/**
+ * Tracks layer 2 fail-overs from the speakers' histories, so that the UI shows them at once. The ServiceL2Status objects
+ * change only about 5 s later, when gossip has converged.
+ */
 export class TakeoverTracker {
   readonly #answering = new Map<string, Layer2Announcer>()
   readonly #onChange: () => void
@@ -31,12 +34,15 @@ export class TakeoverTracker {
         this.#set(entry.ips, { node: entry.to })
   }
 
-  /** Forgets the takeovers of addresses whose status object was updated. */
+  /** Forgets the recorded fail-overs of these addresses, because their ServiceL2Status is now up to date. */
   onStatusWritten(ips: readonly string[]): void {
     for (const ip of ips) this.#answering.delete(ip)
   }
 
-  /** Keeps the last node for a second, because a status object is deleted before its successor is created. */
+  /**
+   * Keeps showing `node` as the announcing node for a second, because the old ServiceL2Status is deleted before the new one
+   * exists.
+   */
   onStatusDeleted(ips: readonly string[], node: string): void {
     const previous = { node }
     this.#set(

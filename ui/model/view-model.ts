@@ -1,6 +1,6 @@
-/** The data that the page and `top` show. It is sent to the browser as JSON. */
+/** The cluster state that the web dashboard and `troupe top` show. It is sent to the browser as JSON. */
 export interface ViewModel {
-  /** The context of the kubeconfig, or the lab. */
+  /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly cluster: string
   /** The time that the model describes, in Unix milliseconds. */
   readonly atMs: number
@@ -11,11 +11,14 @@ export interface ViewModel {
   readonly routers: readonly RouterModel[]
   readonly sessions: readonly SessionModel[]
   readonly health: Health
-  /** The faults that can be injected. Only in a lab. */
+  /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]
 }
 
-/** The verdict that the page and `top` show first. It is based on the cluster's objects, not on probes. */
+/**
+ * The cluster's overall health, as the dashboard and `troupe top` show it. It is derived from API objects, without network
+ * tests.
+ */
 export interface Health {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
@@ -26,13 +29,13 @@ export interface Health {
   readonly problems: readonly HealthItem[]
 }
 
-/** A count or a problem, with a link to its details. */
+/** One line of the health summary: a count such as "21/24 BGP sessions up", or a problem. It links to the details. */
 export interface HealthItem {
   readonly text: string
   readonly severity: Severity
-  /** The view of the page that has the details. */
+  /** The dashboard view that shows the details. */
   readonly view: "map" | "services" | "pools" | "sessions"
-  /** Key of the Service, if the item concerns exactly one. */
+  /** The Service's `namespace/name`, if the item concerns exactly one Service. */
   readonly service?: string
 }
 
@@ -42,10 +45,10 @@ export type Severity = "good" | "warn" | "bad" | "plain"
 /** The difference between two versions of the view model. */
 export interface ViewModelUpdate {
   readonly version: string
-  /** True if the update is a complete view model. */
+  /** True if the update contains the whole view model instead of only the changes. */
   readonly isFull: boolean
   readonly model: Partial<Omit<ViewModel, "services">>
-  /** Added and changed Services. */
+  /** The Services that were added or changed since the previous version. */
   readonly services: readonly ServiceModel[]
   /** Keys of removed Services. */
   readonly removed: readonly string[]
@@ -56,8 +59,8 @@ export interface NodeModel {
   readonly name: string
   readonly addresses: readonly string[]
   /**
-   * The state of the node's speaker. `silent` means that the node does not answer any other node. `not-known` means
-   * that Pods cannot be read, or that the model is historical.
+   * The state of the node's speaker. `silent` means that no other node can reach this node. `not-known` means that Pods
+   * cannot be read, or that the view model describes a past time.
    */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node may not announce. Absent if it is eligible. */
@@ -72,7 +75,7 @@ export interface ServiceModel {
   readonly key: string
   readonly addresses: readonly string[]
   readonly pool?: string
-  /** The Service's ports, such as `443/TCP`. Like `createdMs`, they are absent in historical models and in plans. */
+  /** The Service's ports, such as `443/TCP`. Absent, like `createdMs`, in views of the past and in previews of manifests. */
   readonly ports?: readonly string[]
   /** When the Service was created, in Unix milliseconds. */
   readonly createdMs?: number
@@ -95,11 +98,11 @@ export interface PoolModel {
   readonly ranges: readonly RangeModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
-  /** Validation errors and warnings. */
+  /** The validation errors and warnings for this pool. */
   readonly notes: readonly string[]
 }
 
-/** A line of `addresses` in a pool. */
+/** One address range of an IPAddressPool: an entry of its `spec.addresses`. */
 export interface RangeModel {
   readonly text: string
   readonly first: string
@@ -116,7 +119,7 @@ export interface AssignedAddress {
   readonly offset: number
 }
 
-/** A BGPPeer. */
+/** A BGP router, as a BGPPeer resource describes it. */
 export interface RouterModel {
   readonly name: string
   readonly address: string
@@ -128,7 +131,7 @@ export interface SessionModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
-  /** The state in BGPSessionState, or "speaker not ready". */
+  /** The session's BGP state as its BGPSessionState object reports it, or "speaker not ready". */
   readonly state: string
   readonly bfd: string
   /** When the session was established, in Unix milliseconds. Absent if it is not established. */
@@ -136,14 +139,14 @@ export interface SessionModel {
   readonly lastError?: string
 }
 
-/** An entry of the timeline. */
+/** An event in the cluster's past, such as a fail-over, as the dashboard's timeline shows it. */
 export interface TimelineEvent {
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
   readonly severity: Severity
   readonly text: string
   readonly reason?: string
-  /** The texts of the first 50 history entries, if the event stands for several. */
+  /** If the event combines several history entries, the texts of the first 50 of them. */
   readonly details?: readonly string[]
   /** Key of the Service that the event concerns. */
   readonly service?: string
@@ -153,7 +156,7 @@ export interface TimelineEvent {
 export interface Timeline {
   /** The events, newest first. */
   readonly events: readonly TimelineEvent[]
-  /** Total number of events, including those left out. */
+  /** The total number of matching events. It can exceed the length of `events`, which is limited. */
   readonly count: number
   /** One error for each daemon whose history could not be read. */
   readonly errors: readonly string[]

@@ -16,28 +16,31 @@ export interface TopOptions extends ClusterOptions, ServiceScope {
   readonly lbClass?: string
 }
 
-/** The additional content and keys of the screen in a lab. */
+/** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
 export interface LabScreenExtension {
-  /** Returns the client's results and the router's table. It is called twice a second. */
+  /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
   readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyAction>>
-  /** Lines that stay on the screen. */
+  /** Lines of text that are always shown above the footer. */
   readonly banner: readonly string[]
   readonly hints: readonly string[]
-  /** Registers the receiver of the lab's messages. */
+  /** Registers a callback for the lab's progress messages. */
   readonly listen: (onMessage: (text: string) => void) => void
 }
 
-/** The handler of a key, with its label in the footer. */
+/** The action of a keyboard shortcut, with the label that the footer shows for it. */
 export interface KeyAction {
   readonly label: string
-  /** Returns the message to show. */
+  /** Performs the action, and returns a message for the user. */
   readonly act: () => Promise<string>
 }
 
 const redrawDelayMs = 100
 const observeIntervalMs = 500
-/** Interval of redraws without a change in the cluster, because ages increase and reports expire. */
+/**
+ * How often the screen is redrawn when nothing changes in the cluster. Ages still increase, and reports of failed nodes
+ * expire.
+ */
 const refreshIntervalMs = 5_000
 const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000

@@ -4,19 +4,19 @@ import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/
 import { formatServiceAge, formatAnnouncers, getServiceStatus } from "./service-text.ts"
 import { matchesFilter, type ViewState } from "./view-state.ts"
 
-/** Everything that the screen can show. The optional fields come from a lab. */
+/** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
 export interface ScreenContent {
   /** The state of the cluster. Undefined until the cluster has been read. */
   readonly model: ViewModel | undefined
   /** The recent events, oldest first. */
   readonly events: readonly TimelineEvent[]
-  /** The result of the client's last request, by address. */
+  /** The result of the lab client's last HTTP request to each Service address. */
   readonly client?: ReadonlyMap<string, ClientResult>
-  /** The router's table: prefix and next hops. */
+  /** The routes of the lab's router, each as a prefix and its next hops. */
   readonly routes?: readonly (readonly [prefix: string, via: string])[]
-  /** Lines above the footer, also in the help. */
+  /** Lines of text that are shown above the footer, even while the help screen is open. */
   readonly banner?: readonly string[]
-  /** Lines at the end of the help. */
+  /** Additional lines of text at the end of the help screen. */
   readonly hints?: readonly string[]
   readonly keys?: readonly (readonly [key: string, label: string])[]
 }
@@ -32,7 +32,7 @@ export interface TerminalSize {
   readonly columns: number
 }
 
-/** Lines, and the scroll position after it was limited to the end of the list. */
+/** The rendered lines of the screen, and the scroll position, clamped to the length of the list. */
 interface Frame {
   readonly lines: readonly string[]
   readonly from: number

@@ -15,14 +15,17 @@ import { startViewModelUpdates } from "./updates.ts"
 import type { DashboardContent } from "./server.ts"
 import type { ServiceScope } from "../../admin/connect/select-services.ts"
 
-/** Fault injection in a lab. */
+/** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
 export interface FaultInjector {
   readonly list: () => readonly InjectableFault[]
   /** Injects or repairs a fault, and returns a description of the result. */
   readonly change: (wanted: InjectableFault) => Promise<string>
 }
 
-/** Selects the cluster and the Services that the page shows. Only a lab has `experiments`. */
+/**
+ * Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection, and is set only in a
+ * lab.
+ */
 export interface DashboardContentOptions extends ClusterOptions, ServiceScope {
   readonly troupeNamespace: string
   readonly lbClass?: string

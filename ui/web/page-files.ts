@@ -9,7 +9,7 @@ export interface PageFile {
   readonly text: string
 }
 
-/** The static files, by URL path. */
+/** The dashboard's static files, by URL path. */
 export interface PageFiles {
   readonly files: Readonly<Record<string, PageFile>>
   /** Hash of the inline import map, for the Content-Security-Policy. */
@@ -26,7 +26,7 @@ const types: Readonly<Record<string, string>> = {
 /** The import specifiers of the page's libraries. */
 const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 
-/** The file with the prepared static files. A release has it next to the program. */
+/** A JSON file that contains all of the dashboard's static files. It exists only in release builds. */
 const packed = new URL("./page.json", import.meta.url)
 
 /** Returns the page's static files, from a release's page.json or from the sources. */
@@ -57,7 +57,7 @@ export function buildPageFiles(): PageFiles {
   return { files, inlineScript: `'sha256-${createHash("sha256").update(map).digest("base64")}'` }
 }
 
-/** Strips types without Node's ExperimentalWarning. */
+/** Converts TypeScript to JavaScript by removing the types, and suppresses Node's ExperimentalWarning about that. */
 function stripTypes(source: string): string {
   const emitWarning = process.emitWarning.bind(process)
   process.emitWarning = () => undefined

@@ -16,13 +16,13 @@ import { authorizeRequest } from "./guard.ts"
 import { loadPageFiles } from "./page-files.ts"
 import type { InjectableFault, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
 
-/** The handlers behind the page's API. */
+/** The functions that answer the requests of the dashboard's HTTP API. */
 export interface DashboardContent {
-  /** Waits for a version other than `known`, and returns the update as JSON. Returns undefined on timeout. */
+  /** Waits until the view model's version differs from `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
-  /** Explains a Service. Returns undefined if it does not exist. */
+  /** Explains why a Service has its addresses and announcing nodes. Returns undefined if the Service does not exist. */
   readonly explanation: (service: string) => ServiceExplanation | undefined
-  /** Probes a Service. `client` is an address whose return path is checked, or empty. */
+  /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
   readonly past: (subject: string) => Timeline
@@ -32,7 +32,7 @@ export interface DashboardContent {
   readonly sessionHistories: () => readonly SessionHistory[]
   /** Returns the speaker's details of a session, as text. */
   readonly session: (node: string, router: string) => Promise<string>
-  /** Returns the estimated milliseconds until each growing pool is full. */
+  /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
   /** Injects or repairs a fault in a lab, and describes the result. */
   readonly experiment: (wanted: InjectableFault) => Promise<string>

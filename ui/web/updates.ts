@@ -3,11 +3,11 @@ import type { ViewModel, ServiceModel, ViewModelUpdate } from "../model/view-mod
 
 /** Publishes versions of the view model to long-polling clients. */
 export interface ViewModelUpdates {
-  /** Schedules a rebuild. */
+  /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
-   * Returns the `ViewModelUpdate` since a version, as JSON. If that version is current, waits for the next, and returns
-   * undefined after 20 s.
+   * Returns the changes since `version` as a `ViewModelUpdate` in JSON. If `version` is the current one, waits up to 20 s for
+   * a change, and returns undefined if there is none.
    */
   readonly after: (version: string) => Promise<string | undefined>
   readonly stop: () => void
@@ -17,7 +17,10 @@ export interface ViewModelUpdates {
 const debounceMs = 20
 const pollTimeoutMs = 20_000
 
-/** Publishes the view models that `build` returns. The first is built after `touch`. */
+/**
+ * Serves the view models that `build` returns to long-polling clients. `build` is first called after the first call to
+ * `touch`.
+ */
 export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates {
   const waiting = new Set<() => void>()
   let version = 0
@@ -31,7 +34,7 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
     const startMs = performance.now()
     const snapshot = toSnapshot(build())
     const changes = diffSnapshots(newest, snapshot)
-    // Spend at most a third of the time on rebuilds.
+    // Pause for twice as long as this rebuild took, so that rebuilds use at most a third of the time.
     timer = setTimeout(endCooldown, Math.max(debounceMs, 2 * (performance.now() - startMs)))
     if (changes === undefined) return
     version++
@@ -81,7 +84,7 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
   }
 }
 
-/** A view model in parts that can be compared. */
+/** A view model, split into maps so that two versions can be compared entry by entry. */
 interface Snapshot {
   readonly atMs: number
   readonly services: ReadonlyMap<string, ServiceModel>

@@ -1,8 +1,11 @@
 import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
 
-/** An event that the page derives from two view models. */
+/** An event that the dashboard detects by comparing two consecutive versions of the view model. */
 export interface TimelineChange extends TimelineEvent {
-  /** Changes with the same group merge into one, whose text is the count and the group: "14 Services moved from node-1". */
+  /**
+   * Changes with the same `group` are merged into one event. Its text is the count followed by `group`, as in "14 Services
+   * moved from node-1".
+   */
   readonly group?: string
   readonly count?: number
 }
@@ -13,7 +16,10 @@ const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
-/** Adds changes to a list, both newest first. One fail-over arrives in several updates, and becomes one entry. */
+/**
+ * Adds new changes to the known ones. Both lists are newest first. Related changes, such as those of one fail-over, are
+ * merged.
+ */
 export function mergeChanges(
   known: readonly TimelineChange[],
   added: readonly TimelineChange[],
@@ -38,7 +44,7 @@ export function mergeChanges(
 export function diffViewModels(before: ViewModel, after: ViewModel): readonly TimelineChange[] {
   const { atMs } = after
   const changes: TimelineChange[] = []
-  // Unchanged Services keep their identity.
+  // An unchanged Service is the same object in both view models, so comparing references is enough.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))
   for (const service of after.services) {
@@ -79,7 +85,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Skip the brief gap during a fail-over. The move itself is reported next.
+  // Report a new problem only if no node announces the Service by layer 2.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

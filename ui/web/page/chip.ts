@@ -4,13 +4,13 @@ import type { ServiceModel } from "../../model/view-model.ts"
 import { formatShortName } from "./format.ts"
 import { toHref } from "./route.ts"
 
-/** The selection and level of detail of the map. */
+/** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
 export interface ServiceFocus {
-  /** The view that links stay in. */
+  /** The current dashboard view. Links to a Service open the Service's details within this view. */
   readonly view: string
-  /** Key of the open Service. */
+  /** The `namespace/name` of the Service whose details are open. */
   readonly selected?: string
-  /** Keys of further Services to highlight. */
+  /** The `namespace/name` of other Services to highlight. */
   readonly highlighted?: ReadonlySet<string>
   /** If true, a node's or router's card shows only the number of its addresses until the user clicks it. */
   readonly isCompact: boolean

@@ -9,11 +9,11 @@ import { toHref } from "./route.ts"
 import { EventItem } from "./events.ts"
 
 type Explained = ServiceExplanation & {
-  /** The eligible nodes, starting with the announcing one. */
+  /** The nodes that can announce the Service by layer 2, in fail-over order. The announcing node comes first. */
   readonly order: readonly string[]
 }
 
-/** Fetches the explanation of a Service, and again whenever the Service changes. */
+/** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
 export function useExplanation(serviceModel: ServiceModel | undefined): Explained | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
   const { answer: explained } = useRequest<ServiceExplanation | null>(path, { state: JSON.stringify(serviceModel) })

@@ -7,14 +7,14 @@ const maxShown = 30
 
 interface EventItemProps {
   readonly event: TimelineEvent
-  /** The view in which the event's Service opens. Absent: the text is not a link. */
+  /** The dashboard view in which a click on the event opens its Service. If absent, the event's text is not a link. */
   readonly view?: string
   /** Called when the user clicks the event's time. Without this handler, the time is not a button. */
   readonly onSelect?: (atMs: number) => void
   readonly isDimmed?: boolean
 }
 
-/** Shows one event. An event that stands for several unfolds to list them. */
+/** Shows one timeline event. If it combines several history entries, the user can expand it to list them. */
 export function EventItem({
   event: { atMs, severity, text, reason, details, service },
   view,

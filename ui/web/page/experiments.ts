@@ -10,7 +10,7 @@ const names = {
 } as const
 
 interface ExperimentsProps {
-  /** The experiments of one node. */
+  /** The faults that can be injected on one node. */
   readonly experiments: readonly InjectableFault[]
   readonly report: (text: string) => void
 }

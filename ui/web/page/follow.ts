@@ -5,14 +5,14 @@ import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
 
 export interface PageState {
   readonly model?: ViewModel
-  /** Changes since the page was opened, newest first. */
+  /** The changes in the cluster since the dashboard was opened, newest first. */
   readonly changes: readonly TimelineChange[]
   /** The connection error, while disconnected. */
   readonly lost?: string
 }
 
 export interface LiveCluster extends PageState {
-  /** Adds a message to the changes. */
+  /** Adds a message to the dashboard's list of recent events. */
   readonly report: (text: string) => void
 }
 
@@ -47,14 +47,14 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeRequestError(thrown) }))
       if (thrown instanceof RequestError && thrown.isFinal) return
-      // A restarted server numbers its versions anew.
+      // Request the full view model next time. The server may have restarted, and its version numbers would then start over.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))
     }
   }
 }
 
-/** Applies an update. Unchanged parts keep their identity. */
+/** Returns the view model with an update applied. The objects of unchanged parts are reused. */
 function applyUpdate(before: ViewModel | undefined, { isFull, model, services, removed }: ViewModelUpdate): ViewModel {
   if (isFull || before === undefined) return { ...(model as ViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }

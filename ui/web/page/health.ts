@@ -11,7 +11,7 @@ function toItemHref({ view, service, severity }: HealthItem): string {
   return toHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
 }
 
-/** The verdict and the counts, for the header. */
+/** Shows the cluster's overall health and key figures in the dashboard's header. */
 export const HealthSummary = ({ health }: { readonly health: Health }) => html`
   <a class=${`headline ${health.severity}`} href="#/map">${health.headline}</a>
   <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}</span>

@@ -7,7 +7,7 @@ interface Line {
   readonly className: string
 }
 
-/** Draws the BGP sessions, and highlights those that carry the selected Service. */
+/** Draws each BGP session as a line between a node and a router. Highlights the sessions that advertise the selected Service. */
 export function ConnectionLines({
   sessions,
   selected,
@@ -35,7 +35,7 @@ export function ConnectionLines({
   </svg>`
 }
 
-/** Returns true if the cards fit in one row. A line to a second row would cross the first and suggest a wrong link. */
+/** Returns true if the matching cards are all in one row. Otherwise a session's line would cross other cards and be misread. */
 const isOneRow = (map: HTMLElement, selector: string): boolean =>
   new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
 

@@ -9,9 +9,9 @@ import { RouterCard } from "./router.ts"
 
 interface MapProps extends Omit<ServiceFocus, "isCompact"> {
   readonly model: ViewModel
-  /** The eligible nodes of the selected Service, starting with the announcing one. */
+  /** The nodes that can announce the selected Service by layer 2, in fail-over order. The announcing node comes first. */
   readonly order?: readonly string[]
-  /** Receives the result of an experiment. Without it, no experiments are offered. */
+  /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
   readonly report?: (text: string) => void
 }
 

@@ -10,7 +10,7 @@ interface NodeProps {
   /** The Services that the node announces by layer 2. */
   readonly own: readonly ServiceModel[]
   readonly sessions: readonly SessionModel[]
-  /** The node's rank for the selected Service, or -1 if it is not eligible. */
+  /** The node's position in the selected Service's fail-over order, starting at 0. It is -1 if the node is not in that order. */
   readonly rank: number
 }
 

@@ -101,7 +101,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
   `
 }
 
-/** The view model once the manifests are applied. */
+/** Returns the view model as it would be after the previewed manifests are applied. */
 function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
   const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
@@ -111,7 +111,7 @@ function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
       ...(services.get(key)?.bgp ?? []).filter((node) => !stops.has(node)),
       ...bgp.starts.flatMap((item) => item.nodes),
     ]
-    // Keep the current node if the plan does not change it.
+    // Keep the current layer 2 node unless the previewed manifests would change it.
     const answering =
       layer2.before === layer2.after ? (services.get(key)?.layer2 ?? []) : layer2.after ? [layer2.after] : []
     services.set(key, {

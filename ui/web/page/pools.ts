@@ -96,7 +96,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
   `
 }
 
-/** Returns the last group of an address: `.203`, `:21f`. */
+/** Formats the last octet or hextet of the address at `offset` from `first`, such as `.203` or `:21f`. */
 function formatLastGroup(first: string, offset: number): string {
   const sign = first.includes(":") ? ":" : "."
   const [end = ""] = first.split(sign).slice(-1)

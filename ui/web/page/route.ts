@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks"
 /** The parsed URL fragment, such as `#/services/default/web` or `#/services?node-1`. */
 export interface Route {
   readonly view: string
-  /** `namespace/name` of the Service that is open. */
+  /** The `namespace/name` of the Service whose details are open. */
   readonly service?: string
   readonly search?: string
 }
@@ -23,7 +23,7 @@ function read(): Route {
   }
 }
 
-/** Returns the current route, and renders the component again when the URL fragment changes. */
+/** Returns the parsed URL fragment, and renders the component again when the fragment changes. */
 export function useRoute(): Route {
   const [place, setPlace] = useState(read)
   useEffect(() => {

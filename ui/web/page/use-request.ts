@@ -2,11 +2,11 @@ import { useEffect, useState } from "preact/hooks"
 import { request, describeRequestError } from "./api.ts"
 
 interface Options {
-  /** Polling interval. Default: one request. */
+  /** The polling interval. If absent, the request is sent only once. */
   readonly everyMs?: number
-  /** Any text whose change causes the request to be repeated. */
+  /** The request is sent again whenever this string changes. */
   readonly state?: string
-  /** If true, the previous response is kept until the new path has loaded. */
+  /** If true, the previous response stays available after the path changes, until the new response arrives. */
   readonly isSteady?: boolean
 }
 
