@@ -75,7 +75,7 @@ export function startHistory(
     const { waitMs, ...query } = parsed
     const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({ kind: "read", query, waitMs, replyTo })
     const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
-    if (page === undefined) return textResponse("the history did not answer in time", 503)
+    if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
     // The lines are already JSON, so they are not parsed again.
@@ -123,9 +123,10 @@ function listSubnets(): readonly string[] {
  */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
-  if (since !== undefined && !/^\d{1,15}$/.test(since)) return "since must be a time in Unix milliseconds"
+  if (since !== undefined && !/^\d{1,15}$/.test(since))
+    return "the parameter `since` must be a time in Unix milliseconds"
   if (after !== undefined && !/^\w+\.\d+\.\d+$/.test(after))
-    return "after must be the `next` cursor of a previous response"
+    return "the parameter `after` must be the `next` cursor of a previous response"
   const waitSeconds = Number(wait ?? 0)
   if (!(waitSeconds >= 0 && waitSeconds <= maxWaitSeconds)) return `wait must be 0 to ${maxWaitSeconds} seconds`
   const subjects = query.getAll("subject")

@@ -111,7 +111,7 @@ export function waitForRoute(
   limitMs = 30_000,
 ): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
-  return pollUntil(`the router to have ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
+  return pollUntil(`the router to learn a route to ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
     const route = (await readRouterRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
     return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
   })
@@ -120,8 +120,10 @@ export function waitForRoute(
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
 export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
-  return pollUntil(`the router's kernel to spread ${prefix} over ${nodes.join(", ")}`, 30_000, async () =>
-    (await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined,
+  return pollUntil(
+    `the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
+    30_000,
+    async () => ((await readKernelNextHops(lab.layout, prefix)).join(" ") === wanted ? nodes.join(", ") : undefined),
   )
 }
 

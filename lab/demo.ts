@@ -60,7 +60,7 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   await runRequestSteps(lab, step, web, " again")
   if (router !== undefined) await runRequestSteps(lab, step, router.shop, ": its routes are kept")
 
-  await step(`the speaker on ${leader} is back and leads again`, async () => {
+  await step(`the speaker on ${leader} restarts and answers ARP again`, async () => {
     lab.startSpeaker(leader)
     return actions.waitForArpReply(lab, web.ipv4, { not: successor })
   })
@@ -139,7 +139,7 @@ async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)
-        await step(`the router has ${prefix} by all nodes`, () => actions.waitForRoute(lab, prefix, names))
+        await step(`the router still reaches ${prefix} via`, () => actions.waitForRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
         await lab.kube.remove(buildService("shop"))
         return pollUntil("the router to drop the routes", 30_000, async () => {

@@ -58,10 +58,10 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       await change(wanted)
       const done = descriptions[target](node, isBroken)
       if (!isBroken) return done
-      if (target === "gossip") return `${done}; its addresses should not move`
-      if (ip === undefined) return `${done}; no address had to move`
+      if (target === "gossip") return `${done}; the node should keep announcing its addresses`
+      if (ip === undefined) return `${done}; the node announced no layer 2 address`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms, at ${to}`
+      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms, now on ${to}`
     },
   }
 }

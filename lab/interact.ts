@@ -65,7 +65,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k r  Kill the speaker that announces web. Restart killed speakers.",
+  "k r  Kill the speaker that announces Service web (k). Restart killed ones (r).",
   "a    Crash a random actor. Its supervisor restarts it.",
   "s d  Add a Service. Delete the last added Service.",
 ]

@@ -41,7 +41,8 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
     (await runProgram("unshare", [...flags, "sh", "-ec", trial])).code === 0
   if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
-  const advice = process.getuid?.() === 0 ? "run on a host or with --privileged" : "use sudo or allow user namespaces"
+  const advice =
+    process.getuid?.() === 0 ? "run outside a container or with --privileged" : "use sudo or allow user namespaces"
   return { kind: "unavailable", advice }
 }
 

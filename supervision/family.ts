@@ -59,7 +59,7 @@ export class ChildSupervisor {
   add(spec: ResolvedChildSpec): ActorCell {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
-    if (spec.id === "") throw new Error(`a child of ${location} needs an id`)
+    if (spec.id === "") throw new Error(`cannot start a child actor of ${location} with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
       throw new Error(`${path} cannot start: its parent is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)

@@ -82,7 +82,8 @@ export class ActorRuntime {
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
     const tree = findNact(name)
-    if (tree === undefined) throw new Error(`nact lost the system ${name}`)
+    if (tree === undefined)
+      throw new Error(`the nact library cannot find the actor system ${name} that it just started`)
     this.tree = tree
     this.nact = new NactAdapter(this)
     const guardian: ResolvedChildSpec = {

@@ -138,7 +138,7 @@ class ThreadHost {
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error("the thread is not restarted until one of its hung workers exits", {
+      this.#kernel.log.error("this thread has left too many hung workers behind; it restarts when one of them exits", {
         thread: id,
         hung: hung.size,
       })
@@ -164,7 +164,9 @@ class ThreadHost {
       this.#silentMs = 0
       link.receiveBatch(batch)
     })
-    worker.on("messageerror", (error) => this.terminate(`message from the thread: ${describeThrown(error)}`))
+    worker.on("messageerror", (error) =>
+      this.terminate(`cannot deserialize a message from the worker thread: ${describeThrown(error)}`),
+    )
     worker.on("error", (error) => {
       this.#reason ??= describeThrown(error)
     })
@@ -284,7 +286,7 @@ class ThreadHost {
     this.#cancelTimer = timers.after(nextMs - nowMs, () => {
       this.#silentMs += everyMs
       if (this.#silentMs < this.#silentLimitMs) return this.#ping()
-      this.terminate(`no reply to pings for ${this.#silentMs} ms`)
+      this.terminate(`the worker thread did not answer pings for ${this.#silentMs} ms`)
     })
   }
 

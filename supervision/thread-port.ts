@@ -136,7 +136,7 @@ export class ThreadPort implements ThreadLink {
       if (envelope.kind !== "message") throw error
       this.#credit++
       this.#options.kernel.deadLetter(envelope.to, envelope.message, "not-cloneable")
-      this.#options.kernel.log.error("message cannot cross to another thread", {
+      this.#options.kernel.log.error("cannot serialize a message for another thread", {
         to: envelope.to.path,
         error: String(error),
       })

@@ -64,7 +64,7 @@ const shared: readonly FlagDefinition[] = [
   },
   {
     name: "tls-curve-preferences",
-    help: "comma-separated numeric curve ids",
+    help: "TLS key exchange groups as comma-separated IANA numbers, such as 29,23 for X25519 and P-256",
   },
 ]
 
@@ -88,7 +88,7 @@ export const controllerFlags = defineFlags([
   {
     name: "leader-elect",
     default: true,
-    help: "elect one active controller with a Lease; without the right to the Lease, run without election. MetalLB has no such flag",
+    help: "elect one active controller with a Lease; if RBAC denies access to the Lease, run without leader election. MetalLB has no such flag",
   },
   {
     name: "leader-elect-lease-duration",
@@ -108,7 +108,7 @@ export const controllerFlags = defineFlags([
   {
     name: "dead-node-after",
     default: "0s",
-    help: "how long a node must be silent before it counts as dead, beyond the half second that the speakers need to notice; for virtual machines that pause during live migration",
+    help: "extra time that a node must be unreachable before it is declared dead, added to the 0.5 s that detection takes; useful for virtual machines that pause during live migration",
   },
   {
     name: "dead-node-limit",
@@ -177,7 +177,7 @@ export const speakerFlags = defineFlags([
     name: "ml-secret-name",
     default: "memberlist",
     env: "METALLB_ML_SECRET_NAME",
-    help: "name of the memberlist Secret, read while its file is missing and watched for a new key. MetalLB's speaker has no such flag",
+    help: "name of the Secret with the gossip key; the speaker reads it from the API until it is mounted, and watches it for a new key. MetalLB's speaker has no such flag",
   },
   { name: "ml-wan-config", default: false, help: "gossip timing for slow networks" },
   {
@@ -200,7 +200,7 @@ export const speakerFlags = defineFlags([
   {
     name: "layer2-max-packets-per-second",
     default: 0,
-    help: "limit for ARP and NDP replies and announcements from each port, for switches with ARP inspection. Replies to clients come first. 0: no limit",
+    help: "maximum ARP and NDP packets sent per second to each switch port, for switches with ARP inspection. Replies to clients have priority over announcements. 0: no limit",
   },
   {
     name: "layer2-promiscuous",
@@ -226,12 +226,12 @@ export const speakerFlags = defineFlags([
   {
     name: "witness-prefix",
     default: "troupe:",
-    help: "prefix of all Redis keys; use a different one for each cluster",
+    help: "prefix of all keys in the --witness Redis server; use a different prefix for each cluster",
   },
   {
     name: "witness-split",
     default: "settle",
-    help: "action when the witness detects a split brain: report (only report it), settle (the older claim yields once gossip has connected both nodes for 20 s) or fence (the older claim always yields)",
+    help: "action when the witness detects a split brain: report (only report it), fence (the node that claimed the address first stops announcing it) or settle (like fence, but only after both nodes have been connected by gossip for 20 s)",
   },
   {
     name: "capture",

@@ -118,7 +118,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   function onReloaded(outcome: ReloadStatus["outcome"]): void {
     isReloading = false
     if (outcome === "unreadable")
-      return log.error("the reloader's status cannot be read", { op: "reload-validate", cause: "Fields" })
+      return log.error("cannot parse the status file of the FRR reloader", { op: "reload-validate", cause: "Fields" })
     if (outcome === "success") {
       log.info("FRR has loaded the configuration", { op: "reload-validate", success: "reloaded config" })
       active = written?.configuration

@@ -53,7 +53,7 @@ export function watchCertificateFiles(
       if (read.error !== lastLoggedError) {
         const consequence =
           current === undefined
-            ? "the port stays closed until the files are valid"
+            ? "the HTTPS port stays closed until the certificate files are valid"
             : "the previous certificate stays in use"
         log.warn(`${read.error}; ${consequence}`, { op: "certificates" })
       }

@@ -33,13 +33,13 @@ export class HttpPorts {
     const ports = [...this.#ports]
     to.gauge(
       "troupe_port_open",
-      "1 if the port is open, 0 if it could not be opened yet",
+      "1 if the daemon listens on this HTTP port, 0 if it could not open the port yet",
       ["port"],
       ports.map(([name, port]) => [[name], Number(port.server() !== undefined)]),
     )
     to.counter(
       "troupe_port_refused_total",
-      "Connections and requests that were dropped, by reason: idle connections beyond the limit of the port (connections) or of one address (connections-of-source), requests refused by their headers (headers), unfinished bodies beyond the memory for all (bodies) or the time for one (body-late), connections that pipeline requests (pipelining), and the oldest of too many open requests or unread responses (requests)",
+      "Dropped HTTP connections and requests, by reason: connections (too many on the port), connections-of-source (too many from one address), headers (rejected by its headers), bodies (request bodies use too much memory), body-late (body timed out), pipelining (not supported), requests (too many open requests or unread responses)",
       ["port", "reason"],
       ports.flatMap(([name, port]) =>
         [...(port.server()?.refused() ?? [])].map(([reason, count]) => [[name, reason], count] as const),

@@ -26,7 +26,7 @@ export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSess
     ["echo_packet_output", "echoPacketOutput", "Number of sent BFD echo packets"],
     ["session_up_events", "sessionUpEvents", "Number of BFD session up events"],
     ["session_down_events", "sessionDownEvents", "Number of BFD session down events"],
-    ["zebra_notifications", "notifications", "Number of reported BFD session changes"],
+    ["zebra_notifications", "notifications", "Number of BFD session state changes that were reported to BGP"],
   ] as const
   for (const [name, key, help] of counters)
     to.counter(

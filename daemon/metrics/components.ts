@@ -7,8 +7,13 @@ export function exportHistoryMetrics(
   to: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  to.gauge("troupe_history_entries", "Entries of the history that are in memory", [], toSingleSample(entries))
-  to.gauge("troupe_history_bytes", "Size of the history entries in memory", [], toSingleSample(characters))
+  to.gauge("troupe_history_entries", "Number of event history entries in memory", [], toSingleSample(entries))
+  to.gauge(
+    "troupe_history_bytes",
+    "Size of the event history entries in memory, in bytes",
+    [],
+    toSingleSample(characters),
+  )
   to.counter("troupe_history_written_total", "History entries recorded", [], toSingleSample(written))
   to.counter(
     "troupe_history_lost_total",

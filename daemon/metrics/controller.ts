@@ -78,19 +78,19 @@ export function exportControllerMetrics(
   )
   to.counter(
     "troupe_address_retention_evictions_total",
-    "Address records dropped because of the size limit",
+    "Retained addresses that were forgotten because their stored list reached its size limit",
     [],
     toSingleSample(retention.evictions),
   )
   to.counter(
     "troupe_address_retention_errors_total",
-    "Times that the address records were missing or damaged, or could not be read or written",
+    "Times that the stored list of retained addresses was missing or damaged, or could not be read or written",
     [],
     toSingleSample(retention.errors),
   )
   to.counter(
     "troupe_address_probes_total",
-    "Probes before assignment, by result: free, conflict or timeout",
+    "Checks whether an address is already in use on the network before it is assigned, by result: free, conflict or timeout",
     ["result"],
     toSamplesByKey(probes),
   )

@@ -30,7 +30,7 @@ export function exportRouteImportMetrics(
     listeners.map((listener) => [[listener.address, String(listener.port), listener.vrf ?? "default"], value(listener)])
   to.gauge(
     "troupe_bgp_listener_up",
-    "Whether peers can connect to this port",
+    "1 if the speaker listens for BGP connections on this port, 0 if it does not",
     labels,
     toListenerSamples(({ error }) => Number(error === undefined)),
   )

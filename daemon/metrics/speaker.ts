@@ -51,7 +51,7 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
   )
   to.counter(
     "troupe_layer2_handovers_total",
-    "Addresses handed over to another node, by whether the takeover was confirmed in time",
+    "Layer 2 addresses handed over to another node, by whether that node's takeover was confirmed in time",
     ["outcome"],
     toSamplesByKey(metrics.handOvers),
   )
@@ -88,13 +88,13 @@ export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics)
 function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
   to.gauge(
     "troupe_layer2_election_policies",
-    "1 while election policies are active, 0 while they are off",
+    "1 while layer 2 election policies choose the announcing nodes, 0 while MetalLB's default election does",
     [],
     toSingleSample(state === "on"),
   )
   to.gauge(
     "troupe_layer2_sticky_claims",
-    "Addresses that this node claims under the sticky policy",
+    "Addresses that the sticky election policy keeps on this node",
     [],
     toSingleSample(claims),
   )
@@ -104,12 +104,16 @@ function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPol
 function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
   to.counter(
     "troupe_layer2_takeovers_total",
-    "Addresses taken over from a failed leader before gossip detected the failure, by reason",
+    "Addresses taken over from a failed node before gossip detected the failure, by reason",
     ["reason"],
     toSamplesByKey(counts.takeovers),
   )
   const counters = [
-    ["troupe_layer2_yields_total", counts.yields, "Addresses yielded to a higher-ranked speaker"],
+    [
+      "troupe_layer2_yields_total",
+      counts.yields,
+      "Times that this node gave up an address to a speaker that ranks higher in the election",
+    ],
     ["troupe_layer2_contests_total", counts.contests, "Times that another speaker announced an address of this node"],
     [
       "troupe_layer2_conflicts_total",
@@ -119,9 +123,13 @@ function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: 
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Times that a member announced an address while it was dead in gossip",
+      "Times that a speaker announced an address although gossip had declared that speaker dead",
     ],
-    ["troupe_layer2_pauses_total", counts.pauses, "Times that the layer 2 thread was stalled and reset its suspicions"],
+    [
+      "troupe_layer2_pauses_total",
+      counts.pauses,
+      "Times that the layer 2 thread stalled and then restarted its failure detection of other speakers",
+    ],
     ["troupe_layer2_probes_sent_total", counts.probesSent, "Heartbeat pings sent to other speakers"],
     [
       "troupe_layer2_probes_missed_total",
@@ -132,13 +140,13 @@ function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: 
   for (const [name, count, help] of counters) to.counter(name, help, [], toSingleSample(count))
   to.gauge(
     "troupe_layer2_taken_addresses",
-    "Addresses that this node announces in place of a failed leader",
+    "Addresses that this node announces because the node elected for them has failed",
     [],
     toSingleSample(taken.length),
   )
   to.gauge(
     "troupe_layer2_yielded_addresses",
-    "Addresses yielded to another speaker although gossip elects this node",
+    "Addresses that this node is elected for, but leaves to another speaker that announces them",
     [],
     toSingleSample(yielded.length),
   )

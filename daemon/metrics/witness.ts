@@ -9,19 +9,27 @@ export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus
     to.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
     to.counter(`troupe_witness_${name}`, help, [], toSingleSample(value))
-  exportGauge("up", "1 if the witness is reachable, 0 if it is not", Number(up === true))
-  exportGauge("claims", "Addresses that this node claims at the witness", claims)
-  exportGauge("unclaimed", "Addresses that are not claimed because they exceed the limit", unclaimed)
+  exportGauge("up", "1 if the split-brain witness (Redis) is reachable, 0 if it is not", Number(up === true))
+  exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
+  exportGauge(
+    "unclaimed",
+    "Addresses that this node does not record in the split-brain witness (Redis) because it has too many",
+    unclaimed,
+  )
   exportGauge(
     "conflicts",
-    "Addresses of this node that another node also claims at the witness",
+    "Addresses that both this node and another node have recorded as their own in the split-brain witness (Redis)",
     conflicts.filter(({ ownEpoch }) => ownEpoch !== undefined).length,
   )
-  exportGauge("left_addresses", "Addresses yielded to a node with a newer claim", yielded.length)
+  exportGauge(
+    "left_addresses",
+    "Addresses that this node stopped announcing because the split-brain witness (Redis) shows a newer owner",
+    yielded.length,
+  )
   exportCounter(
     "split_brains_total",
     "Split brains that the witness detected for addresses of this node",
     counts.splits,
   )
-  exportCounter("failures_total", "Failed requests to the witness", counts.failures)
+  exportCounter("failures_total", "Failed requests to the split-brain witness (Redis)", counts.failures)
 }

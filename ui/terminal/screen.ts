@@ -225,5 +225,5 @@ const renderHelp = ({ hints = [] }: ScreenContent): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",
-  ...(hints.length === 0 ? ["", "This screen shows reported state. troupe diagnose tests the network."] : hints),
+  ...(hints.length === 0 ? ["", "This is the state that Troupe reports. To test the network: troupe diagnose"] : hints),
 ]

@@ -371,7 +371,7 @@ test("an id may be any text, such as a namespaced name or an IPv6 address", asyn
     t.is(ref.path, `/${id}`)
   }
   t.throws(() => environment.system.spawn({ id: "", actor: scripted({}), config: undefined }), {
-    message: /needs an id/,
+    message: /with an empty ID/,
   })
   await environment.sim.runFor(1)
   t.is((await nodeAt(environment, "/default/web"))?.status, "running")

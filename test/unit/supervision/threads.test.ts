@@ -127,7 +127,10 @@ test.serial("a thread that hangs is terminated and restarted", async (t) => {
   await until(() => running.started.length === 1)
   running.system.send(worker, { kind: "hang" })
   await until(() => running.started.length === 2)
-  t.regex((await nodeAt(running, "/parent/worker"))?.lastError ?? "", /^no reply to pings for \d+ ms$/)
+  t.regex(
+    (await nodeAt(running, "/parent/worker"))?.lastError ?? "",
+    /^the worker thread did not answer pings for \d+ ms$/,
+  )
   await running.system.stop()
 })
 

@@ -96,7 +96,7 @@ function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
     const old = speakers.get(name)
     if (old === undefined || old === speaker || speaker === "not-known") continue
     if (speaker === "ready") yield { severity: "good", text: `the speaker on ${name} is ready` }
-    else if (speaker === "silent") yield { severity: "bad", text: `${name} does not answer any other node` }
+    else if (speaker === "silent") yield { severity: "bad", text: `${name} is unreachable from all other nodes` }
     else yield { severity: "bad", text: `the speaker on ${name} is ${speaker === "none" ? "gone" : "not ready"}` }
   }
 }

@@ -120,7 +120,7 @@ function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
       ...(pool !== undefined && { pool }),
       layer2: answering,
       bgp: [...new Set(nodes)],
-      ...(answering.length + nodes.length === 0 && { problem: "no node would announce it" }),
+      ...(answering.length + nodes.length === 0 && { problem: "no node would announce this Service" }),
     })
   }
   return { ...model, services: [...services.values()] }

@@ -56,7 +56,7 @@ test("an unreadable status is logged as an error and changes nothing", async (t)
   const before = seen()?.problem
   writeFileSync(files.status, "yesterday\0 perhaps")
   await pass(6_000)
-  t.is(log.lines.filter((line) => line.includes("the reloader's status cannot be read")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("cannot parse the status file of the FRR reloader")).length, 1)
   t.is(seen()?.problem, before)
 })
 
