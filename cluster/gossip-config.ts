@@ -19,8 +19,8 @@ export interface GossipConfig {
   /** The gossip timing: the name of a memberlist profile, or overrides of the LAN profile. */
   readonly profile: SwimProfileName | Partial<SwimSettings>
   /**
-   * If true, all traffic is ignored until the first `peers` message. Otherwise a speaker that has not reached the API
-   * server could be elected for addresses that it does not know.
+   * If true, gossip ignores all traffic until the first `peers` message. This prevents the election of a speaker that has not
+   * yet read the Services from the API server.
    */
   readonly isSilentUntilPeers?: boolean
   /** The initial node metadata. If absent, none is published, as in MetalLB. */

@@ -39,7 +39,7 @@ interface GossipState {
   /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
   readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: SwimState
-  /** Whether inbound traffic is handled. If it starts closed, the first `peers` message opens it. */
+  /** Whether incoming gossip traffic is handled. With `isSilentUntilPeers`, it is ignored until the first `peers` message. */
   readonly inbound: { isOpen: boolean }
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
@@ -68,8 +68,8 @@ type Gossip = Context<GossipMessage>
 const maxQueuedDatagrams = 256
 
 /**
- * Runs the SWIM state machine with sockets and timers. `peers` lists the nodes to join. After a restart it begins at
- * incarnation 1, and refutes stale state that it learns in the first push/pull.
+ * The gossip actor, which connects the SWIM state machine to sockets and timers. A `peers` message lists the nodes to join.
+ * After a restart, it learns its previous incarnation number from the first push/pull (full state exchange), and exceeds it.
  */
 export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
   kind: "gossip",
@@ -303,7 +303,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
       recordError(state, effect.reason, effect.detail, context)
       return state
     case "late-success":
-      recordError(state, "tcp-only", `${effect.node} answers over TCP but not over UDP`, context)
+      recordError(state, "tcp-only", `${effect.node} answers gossip pings over TCP but not over UDP`, context)
       return state
     case "verified": {
       const request = state.verifying.get(effect.id)
@@ -365,15 +365,15 @@ function parsePeers(state: GossipState, addresses: readonly string[], context: G
   for (const text of addresses) {
     const peer = parsePeer(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
-    // A Pod without an address is listed as an empty string.
+    // Do not report an empty string, which stands for a speaker Pod that has no IP address yet.
     else if (text !== "") recordError(state, "bad-peer", `"${text}" is not an address`, context)
   }
   return [...peers.values()]
 }
 
 /**
- * The time for which membership changes are batched. The first change is reported at once. Without batching, each of a
- * thousand changes would send the whole list.
+ * The time for which membership changes are collected before the member list is published again. The first change is
+ * published at once. Without batching, every change would send the whole list.
  */
 const batchMs = 50
 

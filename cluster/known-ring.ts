@@ -1,6 +1,6 @@
 import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
 
-/** The addresses of members and expected peers. Their streams are evicted last. */
+/** The IP addresses of gossip members and expected peers. At the connection limit, their TCP connections are closed last. */
 export class KnownMemberAddresses {
   #machine: SwimState | undefined
   /** The cached set of addresses. It is computed lazily, because every membership change invalidates it. */

@@ -12,7 +12,7 @@ export type GossipCommand =
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
   | { readonly kind: "node-meta"; readonly nodeMeta: NodeMeta }
-  /** Starts a push/pull with the member now. Ignored if the member is unknown. */
+  /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: Keyring }
@@ -20,12 +20,12 @@ export type GossipCommand =
   | SubscribeKeys
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
-/** Requests the gossip secrets, now and after each change. Replaces the previous subscriber. */
+/** Asks the gossip actor to send its secrets, now and after each change. Replaces the previous subscriber. */
 export interface SubscribeKeys {
   readonly kind: "subscribe-keys"
   readonly subscriber: ActorRef<GossipKeys>
 }
-/** The reply to `SubscribeKeys`. */
+/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `SubscribeKeys`. */
 export interface GossipKeys {
   readonly kind: "keys"
   /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
@@ -36,7 +36,7 @@ export interface GossipKeys {
 export interface VerifyRequest {
   readonly kind: "verify"
   readonly name: string
-  /** The address to use if the member is no longer known. */
+  /** The address to ping if the member is no longer in the gossip member list. */
   readonly at?: { readonly address: Ip; readonly port: number }
   readonly timeoutMs: number
   readonly replyTo: ActorRef<VerifyResult>
@@ -52,8 +52,8 @@ export interface VerifyResult {
 /** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
 export interface Keyring {
   /**
-   * The secrets that may be used for sending, the primary one first. The others are used only toward a node that uses
-   * them.
+   * The secrets that may encrypt outgoing messages. The first is the default. Another is used only for a peer that uses it
+   * itself.
    */
   readonly active: readonly Uint8Array[]
   /** Secrets that are still accepted, but never used for sending. */
@@ -79,7 +79,7 @@ export interface Members {
   readonly members: readonly Member[]
 }
 
-/** A member of the gossip ring. */
+/** A member of the gossip cluster. */
 export interface Member {
   readonly name: string
   readonly address: string

@@ -16,18 +16,18 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
 const headBytes = 3
-/** The maximum size of the subnets in the node metadata, so that space remains for claims. */
+/** The maximum size of the subnets in the node metadata, so that space remains for sticky address claims. */
 const maxSubnetBytes = 180
 /**
- * The maximum numbers of down interfaces and their subnets in the node metadata. Heartbeats still cover the links that
- * are left out.
+ * The maximum numbers of down interfaces and their subnets in the node metadata. Heartbeats detect the failure of any further
+ * links.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
 
 type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
-/** Encodes the sections with as many subnets and claims as fit into `budgetBytes`. */
+/** Encodes the optional sections of node metadata, with as many subnets and sticky address claims as fit into `budgetBytes`. */
 export function encodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
@@ -132,14 +132,14 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
 }
 
 /**
- * The size of the header of a group of claims. Claims are grouped by epoch: two bytes of epoch, one byte of count, then
- * three bytes per address tag.
+ * The header size of a group of sticky address claims with the same epoch. The header has a two-byte epoch and a one-byte
+ * count. A three-byte hash of each address follows it.
  */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
 
-/** Encodes the leading claims that fit into `budgetBytes`. */
+/** Encodes sticky address claims in order, as many as fit into `budgetBytes`. */
 export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
@@ -184,7 +184,7 @@ export interface NodeMeta {
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
-  /** The addresses that this node keeps under the `sticky` policy. If absent, its earlier claims still apply. */
+  /** The addresses that this node holds under the `sticky` election policy. If absent, the node's previous list still applies. */
   readonly claims?: readonly NodeMetaClaim[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
@@ -209,14 +209,14 @@ export interface NodeMetaSubnets {
   readonly complete: boolean
 }
 export interface NodeMetaSubnet {
-  /** The `hashInterfaceName` of the interface's name. */
+  /** The hash of the interface name, from `hashInterfaceName`. */
   readonly interface: number
   /** The subnet in CIDR notation, such as `192.0.2.0/24`. */
   readonly prefix: string
 }
-/** A node's claim to an address with the `sticky` policy. */
+/** A node's claim to keep announcing an address under the `sticky` election policy. */
 export interface NodeMetaClaim {
-  /** The `hashAddress` of the claimed address. */
+  /** The hash of the claimed address, from `hashAddress`. */
   readonly address: number
   /**
    * The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch plus
@@ -235,7 +235,7 @@ const prefix = [0x54, 0x72] as const
 const headerBytes = 3
 /** memberlist's size limit for Meta. */
 const maxBytes = 512
-/** The maximum number of MACs, by metadata version. Further MACs are known only from heartbeats. */
+/** The maximum number of MACs in the node metadata, by metadata version. Peers learn any further MACs from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
 /** Encodes node metadata. Subnets and claims that do not fit are truncated. */
@@ -267,7 +267,7 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const hashInterfaceName = (name: string): number => hashText(name, 2)
-/** Returns a 24-bit hash of an address. After a collision, a claim covers both addresses, consistently on all nodes. */
+/** Returns a 24-bit hash of an address. If two hashes collide, all nodes apply a sticky claim to both addresses. */
 export const hashAddress = (ip: string): number => hashText(ip, 3)
 
 const hashText = (text: string, bytes: number): number =>

@@ -7,7 +7,7 @@ import { maxRingSize } from "../protocols/memberlist/numbers.ts"
 export class PeerEncryptionKeys {
   #keys: readonly Uint8Array[]
   readonly #byAddress = new Map<string, Uint8Array>()
-  /** The key for an address that has sent nothing yet. */
+  /** The encryption key for a peer from which no message has been received yet. */
   #defaultKey: Uint8Array | undefined
 
   constructor(keys: readonly Uint8Array[]) {
@@ -15,7 +15,10 @@ export class PeerEncryptionKeys {
     this.#defaultKey = keys[0]
   }
 
-  /** Replaces the keys that may be used for sending. Addresses keep their key if it is still among them. */
+  /**
+   * Replaces the encryption keys that may be used for sending. Each peer keeps its current key if that key is in the new
+   * list.
+   */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys
@@ -23,11 +26,14 @@ export class PeerEncryptionKeys {
     for (const [address, key] of this.#byAddress) if (find(key) === undefined) this.#byAddress.delete(address)
   }
 
-  /** Records the key of a message that was decrypted, so unauthenticated senders add no entries. */
+  /**
+   * Records the key that a peer uses. Call it only after a successful decryption, so that unauthenticated senders cannot fill
+   * the map.
+   */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // The first two keys are derived from the primary secret, and the second is that of MetalLB v0.16. It becomes the default
-    // once a peer uses it. Keys of other secrets do not, because not every node has them yet.
+    // The second key is the one that MetalLB v0.16 derives from the primary secret. Make it the default as soon as a peer
+    // uses it. A key from another secret never becomes the default, because some nodes may not have that secret yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxRingSize) this.#byAddress.clear()

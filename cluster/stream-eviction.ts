@@ -1,4 +1,7 @@
-/** Limits for all inbound streams together. A new stream evicts an old one, so idle connections cannot lock members out. */
+/**
+ * Limits for all inbound gossip TCP connections together. At a limit, an old connection is closed, so that idle connections
+ * cannot lock members out.
+ */
 export const inboundStreamLimits = {
   /** Maximum number of concurrent streams, as in memberlist. */
   streams: 128,
@@ -14,8 +17,8 @@ export interface StreamUsage {
 }
 
 /**
- * Selects the stream to evict: the oldest one of the address that uses the most, preferring non-members. `streams` must
- * be in arrival order.
+ * Selects the inbound gossip connection to close at a limit: the oldest connection of the source address with the highest
+ * usage. Addresses that are not members go first. `streams` must be in arrival order.
  */
 export function selectEviction<G extends StreamUsage>(
   streams: readonly G[],

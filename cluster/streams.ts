@@ -38,7 +38,7 @@ export interface StreamsHandlers {
   reply(exchange: string, message: StreamMessage): void
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
-  /** Requests a call of `expire(exchange)` after `afterMs`. `settled` cancels it. */
+  /** Asks the owner to call `expire(exchange)` after `afterMs`, unless `settled(exchange)` is called first. */
   deadline(exchange: string, afterMs: number): void
   settled(exchange: string): void
 }
@@ -54,10 +54,10 @@ interface Stream {
 interface InboundStream extends Stream, StreamUsage {
   readonly exchange: string
   heldBytes: number
-  /** The number of bytes received after the message, or after this node rejected it. */
+  /** The number of unexpected bytes that arrived after the request was complete or was rejected. */
   excessBytes: number
 }
-/** The number of bytes after the message at which an inbound stream is destroyed. */
+/** An inbound gossip connection is destroyed if more than this many unexpected bytes follow its request. */
 const maxExcessBytes = 256 << 10
 
 const isSameTable = (a: PushPull, b: PushPull): boolean =>
@@ -70,7 +70,7 @@ export class GossipStreams {
   /** The inbound streams, in arrival order. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
-  /** The last push/pull message that was sent, with its encoding. */
+  /** The last push/pull message (the full member list) that this node sent, with its cached encoding. */
   #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
   /** True after `closeAll`. No more messages are delivered then. */
   #isClosed = false
@@ -96,7 +96,7 @@ export class GossipStreams {
       data: (bytes) => {
         if (this.#isClosed) return
         if (stream.hasReceived) {
-          // Data after the message violates the protocol.
+          // A gossip stream carries only one request. Discard further data, and close the connection if there is too much.
           stream.excessBytes += bytes.length
           if (stream.excessBytes > maxExcessBytes) connection.destroy()
           return
@@ -158,13 +158,13 @@ export class GossipStreams {
       if (stream.hasReceived || this.#isClosed) return
       stream.hasReceived = true
       report()
-      // Closes the stream without a reset, so that sent bytes are not lost. If the other side does not close, the
-      // deadline does.
+      // Close the connection without a TCP reset, so that sent bytes are not lost. If the peer keeps its side open, the
+      // connection is destroyed at its deadline.
       stream.connection?.end()
     }
     const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
-      // This node chose the peer, so it accepts a reply of the maximum size.
+      // Accept a reply of the maximum size. That is safe because this node opened the connection.
       const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))
       const key = peerKeys.getKey(to.address)
       let isReplaced = false
@@ -172,7 +172,7 @@ export class GossipStreams {
         opened: () => stream.connection?.send(this.#encode(message, "request", to.address)),
         data: (bytes) => {
           const result = stream.hasReceived || isReplaced ? undefined : decoder.push(bytes)
-          // The peer rejected our key, and its error used another one. Retry with that key.
+          // The peer replied with an error that was encrypted with a different key. Retry once with the peer's key.
           if (result?.ok && result.value.kind === "error" && attempt === 1 && peerKeys.getKey(to.address) !== key) {
             isReplaced = true
             stream.connection?.destroy()
@@ -237,7 +237,10 @@ export class GossipStreams {
     })
   }
 
-  /** Caches the encoded state. Encoding 5000 nodes takes 50 ms, and an attacker can replay small requests. */
+  /**
+   * Encodes a message, and caches the encoded member list. Encoding 5000 nodes takes 50 ms, which replayed requests could
+   * exploit.
+   */
   #pack(message: StreamMessage): Uint8Array {
     const { shouldCompress } = this.#options
     if (message.kind !== "push-pull") return encodeAndCompressStream(message, shouldCompress)

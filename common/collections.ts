@@ -34,12 +34,12 @@ export function lowerBound(sorted: readonly string[], value: string): number {
 export class NameIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
-  /** Returns the names in sorted order. */
+  /** Returns the sorted names of the objects that have this key. */
   get(key: Key): readonly string[] {
     return this.#names.get(key) ?? []
   }
 
-  /** Records that the keys of `name` changed from `before` to `after`. */
+  /** Updates the index after the keys of the object `name` have changed from `before` to `after`. */
   update(name: string, before: readonly Key[], after: readonly Key[]): void {
     for (const key of before) {
       if (after.includes(key)) continue

@@ -1,4 +1,4 @@
-/** An error that the user can fix. The command prints its message without a stack trace and exits with 1. */
+/** An error that the user can fix. The command prints the message without a stack trace, and exits with status 1. */
 export class UserError extends Error {}
 
 /** A mistake on the command line. It is printed with a pointer to the command's help. */

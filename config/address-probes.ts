@@ -18,8 +18,8 @@ export interface AddressProbeRequest {
 }
 
 /**
- * The result of probing an address. `off-link` means that no host replied, but the node has no address in that subnet.
- * `failed` means that no probe could be sent.
+ * The result of probing an address with ARP or NDP. `off-link` means that no host replied, but that the probing node is not
+ * in the address's subnet. `failed` means that no probe could be sent.
  */
 export type AddressProbeResult =
   | { readonly kind: "free" | "off-link" | "failed" }
@@ -27,7 +27,10 @@ export type AddressProbeResult =
 
 const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(text)
 
-/** Encodes the controller's keys. `conflicts` maps each address to the MAC that answered for it. */
+/**
+ * Encodes the ConfigMap entries that the controller writes. `conflicts` maps each address to the MAC that answered a probe
+ * for it.
+ */
 export const encodeProbeRequest = (
   request: AddressProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
@@ -56,7 +59,7 @@ export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, strin
 
 const getResultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
-/** Encodes the key that holds the result of `node`. */
+/** Encodes the ConfigMap entry with the probe result of `node`. */
 export const encodeProbeResult = (
   request: AddressProbeRequest,
   node: string,

@@ -6,7 +6,7 @@ import { quoteGoString } from "./go-text.ts"
 export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "addresses, ranges and CIDRs that are never newly assigned, separated by commas",
-    [`${apiGroup}/probe-before-assign`]: "true: probe each address with ARP or NDP, and skip it if a host answers",
+    [`${apiGroup}/probe-before-assign`]: "if true, an address is not assigned if a host answers ARP or NDP for it",
   },
   L2Advertisement: {
     [`${apiGroup}/election-policy`]: "how the announcing node is elected: sticky, spread, subnet-aware",
@@ -21,13 +21,13 @@ export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonl
     [`${apiGroup}/listen-port`]: "local port on which the peer may connect",
     [`${apiGroup}/tcp-ao-secret`]: "TCP-AO (RFC 5925): the Secret with its key",
     [`${apiGroup}/tcp-ao-key-id`]: "TCP-AO KeyID for sent and received segments",
-    [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs",
+    [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs from tcp-ao-key-id",
     [`${apiGroup}/tcp-ao-algorithm`]: "hmac-sha-1-96 or aes-128-cmac-96",
     [`${apiGroup}/import-prefixes`]: "prefixes to import from the peer into a kernel routing table",
     [`${apiGroup}/import-maximum`]: "maximum number of imported routes",
-    [`${apiGroup}/import-maximum-action`]: "action if the maximum is exceeded: warn or shutdown",
+    [`${apiGroup}/import-maximum-action`]: "action if import-maximum is exceeded: warn or shutdown",
     [`${apiGroup}/import-table`]: "kernel routing table for imported routes",
-    [`${apiGroup}/import-sources`]: "source prefixes whose packets also use that table, such as the Pod CIDR",
+    [`${apiGroup}/import-sources`]: "source prefixes, such as the Pod CIDR, that also use the imported routes",
   },
 }
 

@@ -12,7 +12,7 @@ const ranges = [
   { field: "echoInterval", label: "echo interval", min: 10, max: 60_000 },
 ] as const satisfies readonly { field: keyof BFDProfileSpec; label: string; min: number; max: number }[]
 
-/** Returns the valid profiles by name, and appends to `errors` for the others. */
+/** Returns the valid BFDProfiles by name. Adds the validation errors of invalid ones to `errors`. */
 export function readBFDProfiles(
   profiles: readonly ProfileFacts[],
   errors: ValidationError[],

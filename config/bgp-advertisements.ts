@@ -23,7 +23,7 @@ import type { BGPAdvertisement } from "./snapshot.ts"
 
 type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
 
-/** Returns the valid BGPAdvertisements by pool name, and appends to `errors` for the others. */
+/** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function readBGPAdvertisements(
   objects: readonly BGPFacts[],
   pools: ReadonlyMap<string, ParsedPool>,
@@ -111,7 +111,7 @@ function checkAgainstPool(
     const shortest = Math.min(...blocks.map(({ length }) => length))
     const isIpv4 = first.family === "ipv4"
     const length = isIpv4 ? advertisement.aggregationLength : advertisement.aggregationLengthV6
-    // An aggregate wider than the pool would attract traffic for foreign addresses.
+    // An aggregated route that is larger than the pool would attract traffic for addresses outside the pool.
     if (length < shortest)
       addError(
         isIpv4 ? "aggregationLength" : "aggregationLengthV6",
@@ -140,7 +140,7 @@ const annotatedAttributes = [
   ["prepend", `${apiGroup}/as-path-prepend`],
 ] as const
 
-/** Returns true if both advertisements can produce the same prefix for the same peer on the same node. */
+/** Returns true if both BGPAdvertisements can announce the same prefix to the same peer from the same node. */
 function overlaps(a: BGPAdvertisement, b: BGPAdvertisement, pool: ParsedPool): boolean {
   if (a.serviceSelectors.length > 0 || b.serviceSelectors.length > 0) return false
   const families = new Set(pool.blocks.map(({ family }) => family))

@@ -22,8 +22,8 @@ export interface ClusterApi {
   /** Records an Event on a Node, like `recordEvent`. */
   recordNodeEvent(event: NodeEvent): void
   /**
-   * Sets a pool's desired status. It is reconciled, with retries, until it is replaced or `clearDesiredState` is
-   * called.
+   * Sets the desired status of an IPAddressPool. Failed writes are retried until a newer status replaces it or
+   * `clearDesiredState` is called.
    */
   writePoolStatus(status: PoolStatus): void
   reportConfiguration(report: ConfigurationReport): void
@@ -31,9 +31,12 @@ export interface ClusterApi {
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   setDesiredSessionStates(desired: DesiredSessionStates): void
-  /** Sets the desired conditions. An unlisted Service keeps its condition. Only the controller calls it. */
+  /**
+   * Sets the desired conditions of Services. A Service that is not listed keeps its condition. Only the controller calls this
+   * method.
+   */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
-  /** Publishes all findings of a speaker for the controller. A report expires after `reportTtlMs`. */
+  /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `reportTtlMs`. */
   reportServices(report: ServiceReport): void
   /** Publishes the nodes that do not respond to a speaker, for the controller. */
   reportSilentNodes(report: SilentNodeReport): void
@@ -44,7 +47,10 @@ export interface ClusterApi {
   setDesiredPodReadiness(node: string, desired: "not-ready" | "restored"): void
   /** Returns the renew time of a node's Lease, or undefined if it cannot be read. */
   readKubeletRenewTime(node: string): Promise<string | undefined>
-  /** Checks the API connection now, and replaces it if it is unresponsive. A silent node may have run the API server. */
+  /**
+   * Checks the connection to the API server now, and reconnects if it does not respond. The API server may have run on a
+   * failed node.
+   */
   checkConnection(): void
   /** Drops all desired state and cancels pending requests. Called when leadership is lost. */
   clearDesiredState(): void
@@ -67,7 +73,7 @@ export interface WatchSelection {
   readonly speakerPods?: { readonly labelSelector: string }
 }
 
-/** Callbacks of a watch. An undefined object was deleted. */
+/** The callbacks of a Kubernetes watch. A callback receives undefined if the object was deleted. */
 export interface ClusterHandlers {
   service?(key: ServiceKey, service: ServiceFacts | undefined): void
   endpoints?(key: ServiceKey, endpoints: EndpointFacts): void
@@ -98,7 +104,7 @@ export interface ServiceStatusWrite {
   readonly conditions?: Readonly<Record<string, ServiceCondition | undefined>>
 }
 
-/** The result of `writeServiceStatus`. */
+/** The result of writing a Service's status with `writeServiceStatus`. */
 export type WriteOutcome =
   | { readonly kind: "written"; readonly resourceVersion: string }
   /** The Service has changed since `resourceVersion`. */
@@ -116,7 +122,8 @@ export interface ServiceEvent {
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
   /**
-   * The Node that gets the summary of a burst. Events after the first hundred are combined into one Event of this Node.
+   * The Node on which a summary is recorded if there are too many Events. After the first 100 of a burst, the rest become one
+   * Event.
    */
   readonly summaryNode?: string
 }
@@ -135,17 +142,17 @@ export interface PoolStatus {
   readonly availableIPv6: bigint
 }
 
-/** A component's condition for its ConfigurationState. */
+/** The status condition that the controller or a speaker reports in its ConfigurationState resource. */
 export interface ConfigurationReport {
   readonly component: "controller" | "speaker"
   /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
   readonly condition: ConfigurationCondition
-  /** What the condition is about: `frr` for FRR's reload, or absent for the validity of the resources. */
+  /** `frr` if the condition is about reloading FRR. Absent if it is about the validity of the custom resources. */
   readonly source?: "frr"
 }
 
-/** The condition in a ConfigurationState: whether the component has applied the configuration. */
+/** The status condition of a ConfigurationState resource: whether the controller or speaker has applied the configuration. */
 export type ConfigurationCondition =
   /** The configuration was applied. `message` holds the warnings, if any. */
   | { readonly status: "True"; readonly reason: "Reconciled"; readonly message: string }
@@ -156,16 +163,19 @@ export type ConfigurationCondition =
 export interface DesiredServiceStatuses {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
-  /** By Service, its layer 2 interfaces (empty means all) or its BGP peer names (empty means not announced). */
+  /**
+   * For each Service, its layer 2 interfaces (an empty list means all) or its BGP peers (an empty list means it is not
+   * announced).
+   */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
   /**
-   * The Services that are no longer announced. If it is present, `services` lists only new and changed Services. If it
-   * is absent, `services` lists all, as the first call must.
+   * The Services that are no longer announced. If this field is set, `services` lists only new and changed Services.
+   * Otherwise `services` lists all of them. The first update must list all.
    */
   readonly removed?: readonly ServiceKey[]
 }
 
-/** The desired condition of one type, by Service. Other types are not changed. */
+/** The desired status condition of one type for each Service. Conditions of other types are not changed. */
 export interface DesiredServiceConditions {
   readonly type: string
   readonly services: ReadonlyMap<ServiceKey, { readonly uid: string; readonly condition: ServiceCondition }>
@@ -188,10 +198,10 @@ export interface ServiceFinding {
 }
 
 /**
- * Reasons of findings.
- * - `GossipSplit`, `BothAnnounce`: a second node announces the address, as seen on the wire or by the witness.
- * - `NoReply`: the announcing node does not reply.
- * - `RequestsLost`, `RepliesLost`, `NotAnswering`: that node's own diagnosis.
+ * The reason codes of problems that a speaker detects for a Service.
+ * - `GossipSplit`, `BothAnnounce`: a second node announces the address, as seen on the network or in the split-brain witness.
+ * - `NoReply`: the announcing node does not reply to ARP or NDP requests.
+ * - `RequestsLost`, `RepliesLost`, `NotAnswering`: the cause of missing replies, as diagnosed by the announcing node.
  * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
  */
 export const findingReasons = [
@@ -203,7 +213,7 @@ export const findingReasons = [
   "NotAnswering",
   "NoSession",
 ] as const
-/** One of `findingReasons`. */
+/** The reason code of a problem that a speaker has detected for a Service. `findingReasons` describes the codes. */
 export type FindingReason = (typeof findingReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
@@ -219,7 +229,7 @@ export interface SilentNodeReport {
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that responded in the same period. */
   readonly answered: readonly string[]
-  /** The time of the measurement, in Unix milliseconds. A delayed write adds the delay to `silentForMs`. */
+  /** The time of the measurement, in Unix milliseconds. If the report is written later, the delay is added to `silentForMs`. */
   readonly wallMs: number
 }
 
@@ -235,7 +245,7 @@ export const maxSilentNodes = 32
 /** Maximum number of findings in a ServiceReport. */
 export const maxServiceFindings = 500
 
-/** Lifetime of a received report. A restarted speaker reports again within this time. */
+/** How long the controller keeps a speaker's report. A speaker that restarts sends a new report within this time. */
 export const reportTtlMs = 45_000
 
 /** The desired BGPSessionStates of a node, one per BGPPeer. */

@@ -52,7 +52,7 @@ export const compareCommunities = (a: Community, b: Community): number =>
 /** Communities by alias. All Community objects share one set of aliases. */
 export type CommunityAliases = ReadonlyMap<string, Community>
 
-/** Returns the valid aliases of all Community objects, and appends to `errors` for the others. */
+/** Returns the valid aliases of all Community objects. Adds the validation errors of invalid ones to `errors`. */
 export function readCommunityAliases(
   objects: readonly ResourceFacts<CommunitySpec>[],
   errors: ValidationError[],

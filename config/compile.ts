@@ -78,7 +78,7 @@ export function compileConfiguration(
   })
 }
 
-/** Removes the resources that allocation does not need, so that their errors do not block the controller. */
+/** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
 export const selectAllocationFacts = (facts: ConfigurationFacts): ConfigurationFacts => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
@@ -93,7 +93,10 @@ const appliesToNode = (
   selectors.some((selector) => validateSelector(selector) !== undefined) ||
   (labels !== undefined && matchesAnySelector(selectors, labels))
 
-/** Returns the resources with well-typed specs, sorted by name. Limits are checked later, with MetalLB's texts. */
+/**
+ * Returns the resources whose spec fields have the right types, sorted by name. Value ranges are checked later, so that their
+ * errors have MetalLB's wording.
+ */
 function filterWellTyped<Spec>(
   kind: ConfigurationKind,
   all: readonly ResourceFacts<Spec>[],
@@ -112,7 +115,7 @@ function filterWellTyped<Spec>(
   })
 }
 
-/** Reads the peers. Errors are grouped by peer, with reference errors last. */
+/** Validates the BGPPeers. Errors are grouped by peer. Errors about references to other objects come last. */
 function readPeersAndReferences(
   { bfdProfiles, passwordSecrets }: ConfigurationFacts,
   { peers }: ConfigurationFacts,

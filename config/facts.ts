@@ -9,9 +9,7 @@ import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
 import type { TypeOf } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
-/**
- * This file defines facts: the fields of Kubernetes objects that Troupe uses. `kubernetes/` converts objects to them.
- */
+/** Facts are the fields of Kubernetes objects that Troupe uses. This file defines them, and `kubernetes/` extracts them. */
 
 /** Identifies a Service as `namespace/name`. */
 export type ServiceKey = string

@@ -76,7 +76,7 @@ export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Itera
     }
 }
 
-/** Returns true if a node matches both peers, or if no nodes are known. */
+/** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
 function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const isSelected = ({ labels }: NodeFacts) =>
     [p, q].every(({ spec }) => isEmptyOrMatchesAny(spec.nodeSelectors ?? [], labels))
@@ -106,7 +106,7 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
 /** The BGPPeer fields that MetalLB omits from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
-/** Annotations that the FRR sidecar supports. An FRRConfiguration has no field for them. */
+/** Troupe's annotations that work with the FRR sidecar but not with frr-k8s, whose FRRConfiguration has no field for them. */
 const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
 
 /** A warning about a valid setting that may not work with the BGP backend. */

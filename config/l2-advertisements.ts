@@ -18,7 +18,7 @@ import { getPrefixBounds } from "../protocols/ip-range.ts"
 
 type L2Facts = ResourceFacts<L2AdvertisementSpec>
 
-/** Returns the valid L2Advertisements by pool name, and appends to `errors` for the others. */
+/** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
 export function readL2Advertisements(
   objects: readonly L2Facts[],
   pools: ReadonlyMap<string, ParsedPool>,
@@ -96,7 +96,10 @@ function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly Nod
   return scores
 }
 
-/** Returns true if two advertisements differ only by name. Those with preferences never do, because scores add up. */
+/**
+ * Returns true if two L2Advertisements differ only by name. Returns false if either has preferred nodes, because their
+ * weights add up.
+ */
 function isEquivalent(a: L2Advertisement, b: L2Advertisement): boolean {
   if (a.scores.size > 0 || b.scores.size > 0 || a.election?.join() !== b.election?.join()) return false
   return (

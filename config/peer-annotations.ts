@@ -113,7 +113,7 @@ function readEnum<T extends string>(
 }
 
 const actions = ["warn", "shutdown"] as const
-/** Upper bound of the prefix limit, because imported routes use memory here and in the kernel. */
+/** The highest allowed value of the limit on imported prefixes. Imported routes use memory in the speaker and in the kernel. */
 const maxImportLimit = 100_000
 const defaultMaximum = 1_000
 /** Maximum number of entries in the import filter. */
@@ -165,7 +165,7 @@ function readImport(
   })
 }
 
-/** Reads a list of prefixes, which must be in canonical form. */
+/** Parses the comma-separated prefixes of the `import-sources` annotation. They must be in canonical CIDR notation. */
 function readSources(text: string | undefined, addError: AddError): readonly string[] | undefined {
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")

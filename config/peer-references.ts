@@ -16,7 +16,7 @@ export interface PeerReferenceTargets {
   readonly profiles?: ReadonlySet<string>
 }
 
-/** The message for an unusable Secret. It is transient if the Secret does not exist yet. */
+/** The error for a Secret that cannot be used. It is marked as transient if the Secret does not exist yet. */
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
@@ -63,7 +63,7 @@ function validatePasswordSecret(
   { namespace, secrets }: PeerReferenceTargets,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
-  // Setting both `password` and `passwordSecret` is reported elsewhere.
+  // Skip the check if `password` is set too, because a separate error reports that combination.
   if (secretName === "" || secrets === undefined || spec.password) return undefined
   const secret = secrets.find((candidate) => candidate.name === secretName)
   if (secret === undefined)

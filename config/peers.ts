@@ -12,7 +12,10 @@ import type { Peer, PeerSession } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
-/** Returns the valid peers, and appends to `errors` for the others. `peer-references.ts` checks their references. */
+/**
+ * Returns the valid BGPPeers. Adds the errors of invalid ones to `errors`. `peer-references.ts` checks references to other
+ * objects.
+ */
 export function readPeers(
   peers: readonly PeerFacts[],
   namespace: string,
@@ -32,8 +35,8 @@ export function readPeers(
 }
 
 /**
- * Validates one BGPPeer with MetalLB's rules, in MetalLB's order. Errors that affect only its session, such as a source
- * address of the wrong family, are reported later by that session.
+ * Validates one BGPPeer with MetalLB's rules, in MetalLB's order. Errors that affect only this peer's BGP session, such as a
+ * source address of the wrong family, are reported when the session starts.
  */
 function readPeer(
   { name, spec, annotations }: PeerFacts,
@@ -100,7 +103,7 @@ function readPeer(
   })
 }
 
-/** The graceful restart time, as in FRR. */
+/** The restart time for BGP graceful restart, in seconds. It equals FRR's default. */
 const restartSeconds = 120
 
 const isDynamic = (text: string): text is "internal" | "external" => text === "internal" || text === "external"

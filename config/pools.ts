@@ -18,7 +18,7 @@ export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertis
 
 type PoolFacts = ResourceFacts<IPAddressPoolSpec>
 
-/** Returns the valid pools in name order, and appends to `errors` for the others. */
+/** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
 export function readPools(
   pools: readonly PoolFacts[],
   namespaces: readonly NamespaceFacts[],
@@ -159,7 +159,7 @@ interface ClaimedBlock {
   readonly last: bigint
 }
 
-/** Records a block in `taken`, and adds an error if it overlaps an earlier block of any pool. */
+/** Adds a CIDR block to `taken`, and records an error if it overlaps a block that any pool already uses. */
 function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
   const { first, last } = getPrefixBounds(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)

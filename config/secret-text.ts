@@ -1,6 +1,6 @@
 /**
- * A secret string that prints and serializes as `<redacted>`. Only `reveal` returns it, and a structured clone omits
- * it. Deep comparison sees only `revision`, so reuse the object while the text is unchanged.
+ * A secret string that is printed and serialized as `<redacted>`. Only `reveal` returns the text, and structured cloning
+ * omits it. Two instances never compare as deeply equal, so reuse the instance while the text is unchanged.
  */
 export class SecretText {
   static #createdCount = 0

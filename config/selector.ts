@@ -83,7 +83,10 @@ function validateRequirement(key: string, operator: string, values: readonly str
   return errors.length > 1 ? `[${errors.join(", ")}]` : errors[0]
 }
 
-/** Returns MetalLB's error for the first duplicate value, expression or selector, if any. `field` names the list. */
+/**
+ * Returns MetalLB's error for the first duplicate value, expression or selector, if any. `field` is the list's name in the
+ * error.
+ */
 export function findDuplicateSelector(selectors: readonly LabelSelector[], field: string): string | undefined {
   const sorted = selectors.map(withSortedValues)
   for (const selector of sorted) {

@@ -45,7 +45,10 @@ export interface L2Advertisement {
   readonly nodes: ReadonlySet<string>
   readonly interfaces: "all" | readonly string[]
   readonly serviceSelectors: readonly LabelSelector[]
-  /** Addresses in its pools that are a node's InternalIP, with the name of that node. Absent if there are none. */
+  /**
+   * The addresses in the advertisement's pools that are also a node's InternalIP, with that node's name. Absent if there are
+   * none.
+   */
   readonly nodeAddresses?: ReadonlyMap<Ip, string>
   /** The preference score of each node. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>
@@ -156,14 +159,14 @@ export interface PeerAuthentication {
 
 /** The route import settings of a peer. */
 export interface PeerImportSettings {
-  /** The import filter, as validated input for `parsePrefixRange`. */
+  /** The prefix ranges that may be imported. Each is valid input for `parsePrefixRange`. */
   readonly prefixes: readonly string[]
   /** Prefix limit across all families. */
   readonly maximum: number
   /** The action at the prefix limit. `warn` drops further routes, and `shutdown` also closes the session. */
   readonly beyondMaximum: "warn" | "shutdown"
-  /** The kernel routing table. Peers may share one. */
+  /** The ID of the kernel routing table for imported routes. Several peers may use the same table. */
   readonly table: number
-  /** Additional source prefixes whose traffic uses the table instead of the main table's default route. */
+  /** Source prefixes, such as the Pod CIDR, whose traffic also uses the imported routes instead of the node's default route. */
   readonly sources?: readonly string[]
 }

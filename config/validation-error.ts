@@ -1,4 +1,4 @@
-/** An error in the configuration, with object, field and message. The message is MetalLB's where it has the rule. */
+/** An error in the configuration, with its object, field and message. If MetalLB has the same check, the message is MetalLB's. */
 export interface ValidationError {
   readonly object: { readonly kind: ConfigurationKind; readonly name: string }
   readonly field?: string
@@ -19,12 +19,15 @@ export type ConfigurationKind =
   | "BFDProfile"
 
 /**
- * Records an error for one object, and lets validation continue. `more` marks it as transient or names a conflicting
- * object.
+ * Records a validation error for one object. Validation continues. `more` marks the error as caused by a missing reference
+ * (`transient`), or names a conflicting object.
  */
 export type AddError = (field: string, text: string, more?: "transient" | { readonly other: string }) => void
 
-/** Returns functions that append one object's errors to `into`, and check that there were none. */
+/**
+ * Returns `addError`, which appends a validation error for one object to `into`, and `isValid`, which is true if none was
+ * added.
+ */
 export function collectErrors(
   into: ValidationError[],
   kind: ConfigurationKind,

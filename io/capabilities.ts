@@ -17,5 +17,5 @@ export function usePermittedCapabilities(): SyscallResult<void> {
   if (status < 0) return toSyscallFailure("reading the capabilities of this thread", status)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
-  return result < 0 ? toSyscallFailure("making the permitted capabilities effective", result) : syscallSuccess
+  return result < 0 ? toSyscallFailure("enabling the Linux capabilities of this thread", result) : syscallSuccess
 }

@@ -42,7 +42,7 @@ export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer
   return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
 }
 
-/** Jumps to `accept` if the frame has these bytes at the offset. */
+/** Returns BPF instructions that jump to the label `accept` if the frame has these bytes at the offset. */
 function acceptIfEqual(
   bytes: Uint8Array,
   offset: number,
@@ -94,7 +94,10 @@ function acceptGossip(
   ]
 }
 
-/** Accepts gossip, and jumps to `source` for BGP and BFD. */
+/**
+ * Returns BPF instructions that accept gossip packets. For BGP and BFD packets, they jump to the address check at the label
+ * `source`.
+ */
 const matchPorts = (layout: Layout, gossip: CaptureFilter["gossip"]): readonly LabeledInstruction[] => [
   loadAt("byte", layout.protocol),
   jumpIfEqual(tcp, "ports"),

@@ -15,7 +15,10 @@ export class DescriptorTable {
     this.#slots = new Int32Array(shared)
   }
 
-  /** Records a descriptor. Returns false if the table is full; the caller must then close it. */
+  /**
+   * Records an open file descriptor. Returns false if the descriptor table is full; the caller must then close the
+   * descriptor.
+   */
   keep(fd: number): boolean {
     return this.#replace(0, fd + 1)
   }

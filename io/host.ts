@@ -15,7 +15,7 @@ export interface InterfaceSysctls {
   readonly proxyArp: boolean
 }
 
-/** Reads the host's network configuration. `Environment.host` has the same shape, and documents the methods. */
+/** Reads the node's network configuration. Its methods are documented at `Environment.host` in `supervision/environment.ts`. */
 export interface HostNetworkReader {
   settings(interfaceName: string): SyscallResult<InterfaceSysctls>
   neighbours(limit: number): SyscallResult<readonly KernelNeighbour[]>
@@ -70,8 +70,8 @@ const readSysctl = (interfaceName: string, name: string): number =>
   Number(readFileSync(`/proc/sys/net/ipv4/conf/${interfaceName}/${name}`, "utf8"))
 
 /**
- * Returns whether a packet on this interface passes `rp_filter`. `to` must be a local address, which excludes other
- * reasons for a drop.
+ * Returns whether the reverse path filter (`rp_filter`) accepts a packet from `from` on this interface. `to` must be a local
+ * address, so that the route lookup cannot fail for another reason.
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `checking the reverse path to ${from}`

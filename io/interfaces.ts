@@ -54,7 +54,7 @@ export function listInterfaces(
 
 /** The maximum number of changed links that are read one by one. With more, one dump is cheaper. */
 const maxSingleReads = 16
-/** The maximum age of the interface cache. It covers changes for which the kernel sends no event. */
+/** The maximum age of the interface cache. It expires because the kernel sends no event for some changes. */
 const maxAgeMs = 60_000
 
 /** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */

@@ -22,7 +22,7 @@ export function formatAddress(bytes: Uint8Array): string {
   return new SocketAddress({ address: groups.join(":"), family: "ipv6" }).address
 }
 
-/** Converts a canonical IPv6 address, which may end in a dotted quad, to bytes. */
+/** Converts a canonical IPv6 address to bytes. The address may end in IPv4 notation, as in `::ffff:192.0.2.1`. */
 function parseCanonicalIpv6(address: string): Uint8Array {
   const plain = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_all, ...quad: string[]) => {
     const [a = 0, b = 0, c = 0, d = 0] = quad.slice(0, 4).map(Number)

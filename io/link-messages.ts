@@ -14,7 +14,7 @@ export function sendToAllNodes(device: string, message: Uint8Array): SyscallResu
   if (index <= 0) return toMissingDeviceFailure(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
-    const text = `interface "${device}" has no link-local address, or no link`
+    const text = `interface "${device}" is down or has no IPv6 link-local address`
     return { ok: false, error: { code: "EADDRNOTAVAIL", message: text } }
   }
   return withIcmpv6Socket(device, index, ({ bindTo, send }) => {

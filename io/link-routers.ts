@@ -27,12 +27,13 @@ export function discoverRouter(device: string): SyscallResult<string> {
 /** A Router Solicitation (RFC 4861 §4.1). The kernel adds the checksum. */
 const routerSolicitation = Uint8Array.of(133, 0, 0, 0, 0, 0, 0, 0)
 /**
- * An Echo Request (RFC 4443 §4.1). A forwarding host ignores an advertisement without a MAC address, such as BIRD's,
- * unless it already has a neighbor entry. To reply, the router sends a Neighbor Solicitation, which creates that entry.
+ * An ICMPv6 Echo Request (RFC 4443 §4.1). Before the router replies, it sends a Neighbor Solicitation, which creates a
+ * neighbor entry on this node. Without that entry, a forwarding host ignores Router Advertisements that lack a MAC address,
+ * such as BIRD's.
  */
 const echoRequest = Uint8Array.of(128, 0, 0, 0, 0x42, 0x47, 0, 1)
 
-/** Sends a Router Solicitation. The response is used by the next connection attempt. */
+/** Sends a Router Solicitation. The next connection attempt uses the router that responds. */
 function solicit(device: string, index: number): SyscallResult<void> {
   return withIcmpv6Socket(device, index, (socket) => {
     socket.send(echoRequest, "ff02::2")

@@ -5,8 +5,8 @@ import { openSocket } from "./socket.ts"
 import { setsockopt } from "./system-calls.ts"
 
 /**
- * The multicast groups of one packet socket. Each group is added to the NIC's filter. A UDP socket also joins it, so
- * that the kernel sends MLD reports for snooping switches (RFC 4541).
+ * The multicast groups of one packet socket. Each group is added to the network card's filter. A UDP socket also joins the
+ * group, so that the kernel sends MLD reports to switches that do MLD snooping (RFC 4541).
  */
 export class MulticastMemberships {
   readonly #packetFd: number
@@ -52,7 +52,7 @@ export class MulticastMemberships {
     this.#joined.clear()
   }
 
-  /** Joins the IPv6 group and returns the descriptor of the socket that holds it. */
+  /** Joins the IPv6 multicast group for a MAC address, and returns the descriptor of the UDP socket that holds the membership. */
   #listen(mac: Uint8Array): SyscallResult<number | undefined> {
     if (!isSolicitedNode(mac)) return { ok: true, value: undefined }
     for (const fd of this.#udpFds) {
@@ -81,7 +81,7 @@ export class MulticastMemberships {
     return setsockopt(this.#packetFd, socketLevel.packet, option, request, request.length)
   }
 
-  /** Adds or drops a membership with an ipv6_mreq. The group ff02::1:ffXX:XXXX ends in the last three bytes of its MAC. */
+  /** Joins or leaves a solicited-node group (ff02::1:ffXX:XXXX), whose last three bytes are those of `mac`. */
   #setGroup(udpFd: number, option: number, mac: Uint8Array): number {
     const request = Buffer.alloc(20)
     request.set([0xff, 0x02, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], 0)
@@ -105,5 +105,5 @@ export function encodeMembershipRequest(
   return request
 }
 
-/** Returns true for a solicited-node MAC address, from which the IPv6 group follows (RFC 2464 §7, RFC 4291 §2.7.1). */
+/** Returns true for the MAC address of an IPv6 solicited-node multicast group (RFC 2464 §7, RFC 4291 §2.7.1). */
 const isSolicitedNode = (mac: Uint8Array): boolean => mac[0] === 0x33 && mac[1] === 0x33 && mac[2] === 0xff

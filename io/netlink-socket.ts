@@ -39,14 +39,14 @@ export function bindNetlink(fd: number, groups: number): number {
   return bind(fd, address, address.length)
 }
 
-/** Makes the kernel apply the filters of dump requests. Old kernels ignore this. */
+/** Enables NETLINK_GET_STRICT_CHK, so that the kernel applies the filters in dump requests. Old kernels ignore this option. */
 export function enableStrictChecking(fd: number): void {
   setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
 /**
- * Runs a dump, or a request for one object, and decodes the messages of `type`. If `limit` is reached, the rest is
- * unread and the socket must not be reused.
+ * Sends a netlink dump request, or a request for one object, and decodes the replies of `type`. If `limit` is reached, the
+ * remaining replies stay unread, and the socket must not be reused.
  */
 export function dumpNetlink<T>(
   fd: number,

@@ -130,8 +130,8 @@ const packetTypeOffset = 0xfffff004
 const otherHost = 3
 
 /**
- * Drops frames that a socket on `eth0` receives although they belong to another segment or host: frames of upper devices such as
- * `eth0.100`, and PACKET_OTHERHOST frames. The kernel gives that type to a frame of an unknown VLAN, and removes its tag.
+ * Returns BPF instructions that drop frames of other VLANs and hosts. A socket on `eth0` also receives the frames of upper
+ * devices such as `eth0.100`. Frames of an unknown VLAN arrive without their tag, with the packet type PACKET_OTHERHOST.
  */
 const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[] => [
   [wordAt, 0, 0, interfaceIndexOffset],
@@ -146,7 +146,7 @@ const filters = {
   "arp-claim": arpClaims,
   "neighbour-solicitation": buildNdpFilter(135),
   "neighbour-advertisement": buildNdpFilter(136),
-  // The socket is bound to the EtherType.
+  // Heartbeats need no filtering, because the socket is bound to their EtherType.
   heartbeat: [accept],
   bfd,
   connection: connections,

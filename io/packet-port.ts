@@ -5,7 +5,7 @@ import { syscallSuccess, type SyscallResult } from "./outcome.ts"
 import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
 import type { Cancel, PollLoop } from "./poll-loop.ts"
 
-/** Opens packet sockets. `Environment.packets` has the same shape, and documents the methods. */
+/** The API for packet sockets. Its methods are documented at `Environment.packets` in `supervision/environment.ts`. */
 export interface PacketSocketApi {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): SyscallResult<Cancel>
@@ -13,14 +13,17 @@ export interface PacketSocketApi {
   capture(at: CaptureFilter, on: PacketHandlers): SyscallResult<PacketSocket>
 }
 
-/** Creates the packet port for the thread that runs `loop`. */
+/** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
 export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
   let stopMonitor: Cancel | undefined
 
-  /** Starts the shared link monitor on first use. A packet socket does not report that its interface was deleted. */
+  /**
+   * Starts the netlink link monitor on first use. It is needed because a packet socket does not report that its interface was
+   * deleted.
+   */
   const ensureMonitor = (): SyscallResult<void> => {
     if (stopMonitor !== undefined) return syscallSuccess
     const monitor = monitorLinks(loop, {

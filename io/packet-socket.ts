@@ -77,7 +77,8 @@ export class PacketSocket {
   send(frame: Uint8Array): SyscallResult<void> {
     if (!this.#isOpen) return toSyscallFailure("sending a frame", errno.noDevice)
     if (frame.length > maxFrameBytes) return toSyscallFailure("sending a frame", errno.messageSize)
-    // Reuse one buffer. V8 would otherwise move each small array off its heap for the system call.
+    // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
+    // time.
     this.#out.set(frame)
     const sent = transmit(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
     return sent < 0 ? toSyscallFailure("sending a frame", sent) : syscallSuccess
@@ -156,7 +157,7 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
   return result < 0 ? toSyscallFailure("setting the packet filter", result) : undefined
 }
 
-/** Enables promiscuous or all-multicast mode. The kernel counts references and releases this one on close. */
+/** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
 function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
   const request = encodeMembershipRequest(interfaceIndex, receive)
@@ -164,7 +165,7 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): 
   return result < 0 ? toSyscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 
-/** The EtherType to bind for each filter. Such a socket gets only incoming frames; outgoing ones need ETH_P_ALL. */
+/** The EtherType that a packet socket binds to, by kind of frame. Such a socket receives only incoming frames. */
 const etherTypeByFrames = {
   arp: etherType.arp,
   "arp-claim": etherType.arp,

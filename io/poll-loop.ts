@@ -20,11 +20,11 @@ interface Timer {
 /** The size of struct pollfd: `fd` (4 bytes), `events` and `revents` (2 bytes each). */
 const entryLength = 8
 const entryShorts = 4
-/** The maximum time without yielding to libuv. Node's own timers in this thread can be this late. */
+/** The maximum time for which the poll loop blocks Node's event loop. Node's own timers in this thread can fire this late. */
 const maxWaitMs = 1000
 /**
- * The maximum number of descriptors that `ppoll` polls directly. Further ones go to a `PollSet`, which costs one more
- * system call for each packet.
+ * The maximum number of descriptors that are passed to `ppoll` directly. Any further descriptors are polled through epoll
+ * (`PollSet`), which costs one more system call per packet.
  */
 const maxPolled = 24
 
@@ -52,7 +52,7 @@ export class PollLoop {
     this.#layOut()
   }
 
-  /** Timers with sub-millisecond precision, for `Environment.timers`. */
+  /** Timers with sub-millisecond precision. Actors on this thread use them as `Environment.timers`. */
   readonly timers = {
     after: (delayMs: number, run: () => unknown): Cancel => {
       const timer = { atMs: performance.now() + Math.max(0, delayMs), run }
@@ -65,7 +65,7 @@ export class PollLoop {
     },
   }
 
-  /** Schedules a callback for the next iteration, for `Environment.immediate`. */
+  /** Schedules a callback for the next iteration of the loop. Actors on this thread use it as `Environment.immediate`. */
   readonly immediate = (run: () => void): Cancel => {
     const entry: { run: (() => void) | undefined } = { run }
     this.#immediates.push(entry)
@@ -111,8 +111,8 @@ export class PollLoop {
   }
 
   /**
-   * Polls repeatedly, and yields to libuv only for messages and promises, because yielding costs more than handling a
-   * packet. An exception in a callback ends the thread.
+   * Polls in a loop. Returns to Node's event loop only when messages or promises need it, because that costs more than
+   * handling a packet. An exception in a callback ends the thread.
    */
   readonly #run = (): void => {
     if (!this.#isRunning) return
@@ -121,7 +121,7 @@ export class PollLoop {
     setImmediate(this.#run)
   }
 
-  /** Polls once and runs the handlers. Returns true if there is no need to yield to libuv. */
+  /** Polls once and runs the handlers. Returns true if Node's event loop has no work, so polling can continue. */
   #pollOnce(): boolean {
     this.#setTimeout()
     const entries = this.#entries

@@ -8,8 +8,8 @@ const maxEvents = 256
 const operation = { add: 1, delete: 2 }
 
 /**
- * A set of descriptors behind one epoll descriptor. `ppoll` costs time for each descriptor, epoll only for those that
- * are ready.
+ * A set of descriptors that is polled through one epoll descriptor. The cost of `ppoll` grows with the number of all
+ * descriptors, but that of epoll only with the number of ready ones.
  */
 export class PollSet {
   readonly fd: number
@@ -29,7 +29,7 @@ export class PollSet {
     return undefined
   }
 
-  /** Adds a descriptor and returns the function that removes it, or undefined if the kernel refuses. */
+  /** Adds a descriptor to the epoll set. Returns a function that removes it, or undefined if `epoll_ctl` fails. */
   add(fd: number, ready: () => void): (() => void) | undefined {
     const event = new Int32Array(eventWords)
     event[0] = pollEvent.in

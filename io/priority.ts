@@ -39,7 +39,7 @@ export class ThreadPriority {
 
   constructor(
     timers: PollLoop["timers"],
-    /** Called when the thread is demoted or promoted for its CPU use. */
+    /** Called when the thread loses or regains real-time priority because of its CPU use. */
     onChange: (change: PriorityChange) => void,
   ) {
     this.#timers = timers
@@ -66,7 +66,7 @@ export class ThreadPriority {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
       const limited = setLimit(rlimitRttime, new Uint8Array(seconds.buffer))
-      if (limited < 0) return toSyscallFailure("limiting real-time priority", limited)
+      if (limited < 0) return toSyscallFailure("setting the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
@@ -81,7 +81,10 @@ export class ThreadPriority {
     this.#cancelCheck = this.#timers.after(secondMs, () => this.#checkCpuUse())
   }
 
-  /** Checks the CPU use. Returns "settled" if the loop need not yield to Node. */
+  /**
+   * Drops or restores real-time priority depending on the thread's CPU use. Returns "settled" if nothing changed, so that the
+   * poll loop does not have to run Node's event loop.
+   */
   #checkCpuUse(): "settled" | undefined {
     const share = (readCpuTimeMs() - this.#usedMs) / (performance.now() - this.#checkedMs)
     this.#lowLoadSeconds = share > maxCpuShare ? 0 : this.#lowLoadSeconds + 1
@@ -104,8 +107,8 @@ function readCpuTimeMs(): number {
  * for them on a busy node would suffer priority inversion. Call it before starting real-time threads.
  */
 export function disableParallelGc(): void {
-  // This flag applies to the young generation.
+  // Disable the helper threads for garbage collection of the young generation.
   v8.setFlagsFromString("--no-parallel-scavenge")
-  // Set at run time, this flag affects only the sweeping of Node's native objects.
+  // Disable the helper threads that sweep Node's native objects. When set at run time, this flag has no other effect.
   v8.setFlagsFromString("--single-threaded-gc")
 }

@@ -87,7 +87,7 @@ function apply(changes: readonly RoutingChange[], protocol: number): readonly Sy
   return outcomes
 }
 
-/** Sends the changes in one datagram. The kernel processes them synchronously and reports only failures. */
+/** Sends route and rule changes in one netlink datagram. The kernel processes them synchronously and reports only failures. */
 function applyBatch(
   fd: number,
   batch: readonly RoutingChange[],
@@ -111,7 +111,7 @@ function applyBatch(
   return { ok: true, value: outcomes }
 }
 
-/** Reads the pending errors, by sequence number. */
+/** Reads the pending netlink error replies, and returns them by the sequence number of the failed request. */
 function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(netlinkBufferBytes)

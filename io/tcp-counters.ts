@@ -26,7 +26,7 @@ interface SecurityOptions {
   readonly minimumTtl: number | undefined
 }
 
-/** The meaning of an increase of each `TcpExt` counter during a connection attempt. */
+/** For each `TcpExt` counter, what happened to TCP segments if the counter increased during a connection attempt. */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "arrived with a wrong signature: the passwords differ"],

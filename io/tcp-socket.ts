@@ -25,7 +25,7 @@ export interface PreparedTcp {
   readonly explain: () => string | undefined
 }
 
-/** Creates a socket with the options that must be set before the SYN. Node takes it over, so it needs no `PollLoop`. */
+/** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
 export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
   const host = resolveHost(to)
   if (!host.ok) return host
@@ -71,8 +71,8 @@ function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<
 }
 
 /**
- * TCP socket options for `Environment.network`. If the kernel lacks an option, each connection reports that as its
- * error.
+ * Opens TCP sockets with options that Node lacks, such as TCP MD5 keys. If the kernel does not support an option, each
+ * connection that needs it fails with an error.
  */
 export const tcpWithOptions = {
   prepare: prepareTcp,
@@ -98,9 +98,9 @@ function isTcpAoSupported(): boolean {
 export interface TcpListener {
   readonly port: number
   readonly server: net.Server
-  /** Sets the key for future connections from `peer`. An empty object removes it. */
+  /** Sets the TCP MD5 or TCP-AO key for future connections from `peer`. An empty object removes the key. */
   readonly setKey: (peer: string, key: Pick<TcpOptions, "md5Password" | "authentication">) => SyscallResult<void>
-  /** Enables GTSM (RFC 5082) on an accepted connection. The handshake was not checked. */
+  /** Enables TTL security (RFC 5082) on an accepted connection. It applies only to segments after the TCP handshake. */
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => SyscallResult<void>
 }
 
@@ -122,7 +122,7 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
   }
   return new Promise((resolve) => {
     const server = net.createServer({ allowHalfOpen: true, noDelay: true })
-    // After the server has closed, the descriptor number may be reused.
+    // Track whether the server is open, so that `setKey` never uses a descriptor number that now belongs to another socket.
     let isOpen = true
     server.once("close", () => (isOpen = false))
     server.once("error", ({ message }) => resolve({ ok: false, error: { code: "EIO", message } }))
@@ -131,7 +131,9 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
       const port = local === null || typeof local === "string" ? at.port : local.port
       const setPeerKey = createListenerKeySetter(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
-        isOpen ? setPeerKey(peer, key) : toPlainSyscallFailure("setting the key of a peer", errno.badDescriptor)
+        isOpen
+          ? setPeerKey(peer, key)
+          : toPlainSyscallFailure("setting the TCP authentication key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })

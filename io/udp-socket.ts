@@ -46,12 +46,12 @@ export interface DatagramHandlers {
   datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
-/** Opens UDP sockets. `Environment.datagrams` has the same shape, and documents the methods. */
+/** The API for UDP sockets. Its methods are documented at `Environment.datagrams` in `supervision/environment.ts`. */
 export interface DatagramSocketApi {
   open(at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket>
 }
 
-/** Creates the datagram port for the thread that runs `loop`. */
+/** Creates the API that opens UDP sockets on the thread that runs `loop`. */
 export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
   open: (at, on) => openUdpSocket(loop, at, on),
 })

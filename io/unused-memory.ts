@@ -43,7 +43,7 @@ function listMappedPages(file: string): readonly Pages[] {
   })
 }
 
-/** Unmaps the pages. The kernel maps them again on access, and reclaims them first under memory pressure. */
+/** Unmaps memory pages from this process. The kernel maps them again on access, and reclaims them first under memory pressure. */
 function release(pages: readonly Pages[]): void {
   for (const { address, length } of pages) {
     adviseMemory(address, length, MADV_COLD)

@@ -12,16 +12,13 @@ export type AnnouncementLocation = "here" | "elsewhere" | undefined
 export const includesInterface = (interfaces: Layer2Address["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
-/** Returns how the interface `name` answers for an address according to the table. */
+/** Returns where this node announces an address according to the election, as seen from the interface `name`. */
 export function getAnnouncementLocation(name: string, address: Layer2Address | undefined): AnnouncementLocation {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
-/**
- * Returns how an interface answers for an address, after the take-overs, yields and hand-overs of failure detection are
- * applied to the table.
- */
+/** Returns where this node announces an address, after failure detection has overridden the election result in `answer`. */
 export function applyOverrides(
   answer: AnnouncementLocation,
   ip: Ip,
@@ -33,7 +30,7 @@ export function applyOverrides(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses whose take-over, yield or hand-over differs between `before` and `after`. */
+/** Returns the addresses whose override of the election (taken over, yielded or being handed over) has changed. */
 export const diffOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),

@@ -8,19 +8,16 @@ export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
-  /** True if one additional announcement is due outside the schedule. */
+  /** True if one extra gratuitous announcement is due now, in addition to the scheduled ones. */
   readonly hasExtra?: true
 }
 
 const burstsPerAddress = 5
 const intervalMs = 1100
-/** Number of addresses announced in one go. Waiting requests are answered between batches. */
+/** The maximum number of addresses that are announced in one batch. ARP and NDP requests are answered between batches. */
 const batchSize = 64
 
-/**
- * Starts a burst of announcements for each address that is only in `now`, and cancels it for each that is only in
- * `before`.
- */
+/** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
 export function updateBursts(
   bursts: AnnouncementBursts,
   before: ReadonlySet<Ip>,
@@ -34,8 +31,8 @@ export function updateBursts(
 }
 
 /**
- * Starts a new burst of announcements for addresses that were announced before. Such a burst is one announcement
- * shorter, and new addresses go first.
+ * Schedules repeated gratuitous announcements again for addresses that are already announced. They get one announcement fewer
+ * than new addresses, and have a lower priority.
  */
 export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
   const next = new Map(bursts)
@@ -43,7 +40,7 @@ export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], no
   return next
 }
 
-/** Adds one immediate announcement for each address. Running bursts keep their schedule. */
+/** Queues one immediate gratuitous announcement for each address. Announcements that are already scheduled do not change. */
 export function queueGratuitousAnnouncements(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
@@ -51,8 +48,8 @@ export function queueGratuitousAnnouncements(bursts: AnnouncementBursts, ips: re
 }
 
 /**
- * Takes the announcements that are due, first announcements before repetitions, until `trySend` refuses one.
- * `repeatMs` is the time between announcements after the burst; if absent, there are none.
+ * Returns the addresses whose gratuitous announcement is due, and the updated schedule. New addresses come first. Stops when
+ * `trySend` returns false. If `repeatMs` is set, addresses are announced at that interval after their initial burst.
  */
 export function takeDueAnnouncements(
   bursts: AnnouncementBursts,

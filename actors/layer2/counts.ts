@@ -39,8 +39,8 @@ export class FrameCounter {
   #isEmpty = true
 
   /**
-   * Creates a counter that calls `onFirstCount` at the first count after each `take`. `isUrgent` is true if `troupe
-   * diagnose` is waiting for the count.
+   * Creates a counter. It calls `onFirstCount` when it has new counts to collect with `take`. `isUrgent` is true if `troupe
+   * diagnose` is waiting for them.
    */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
@@ -50,14 +50,17 @@ export class FrameCounter {
     this.#count(this.#counts[counter], ip)
   }
 
-  /** Records a probe from another speaker. */
+  /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
   addProbe(request: ProbeCounts): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
   }
 
-  /** Records a host that sent an ARP or NDP request for the address, once until the next `take`. */
+  /**
+   * Records a host that sent an ARP or NDP request for the address. Repeated requests from that host are ignored until `take`
+   * is called.
+   */
   addRequester(address: Ip, senderIp: Ip, requester: () => Requester): void {
     // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
     if (senderIp === "::") return
@@ -89,7 +92,7 @@ export class FrameCounter {
 
 export const noFrameCounts: FrameCounts = createCounts()
 
-/** Maximum number of removed addresses whose totals are kept. */
+/** The maximum number of addresses whose frame counts are kept after this node has stopped serving them. */
 const maxDeparted = 4096
 
 const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
@@ -98,7 +101,7 @@ const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSen
 export class FrameTotals {
   readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly Requester[]>() }
   readonly #changed = new Set<Ip>()
-  /** The addresses that have totals but are no longer in the address table, oldest first. */
+  /** The addresses that still have frame counts although this node no longer serves them, oldest first. */
   readonly #departed = new Set<Ip>()
   readonly #table: ReadonlyMap<Ip, unknown>
 
@@ -122,7 +125,10 @@ export class FrameTotals {
     }
   }
 
-  /** Checks whether `ips` are still in the table, and drops the oldest totals of addresses that are not. */
+  /**
+   * Notes which of `ips` this node no longer serves. Deletes the frame counts of the oldest such addresses beyond
+   * `maxDeparted`.
+   */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {
       if (this.#table.has(ip)) this.#departed.delete(ip)
@@ -137,8 +143,8 @@ export class FrameTotals {
   }
 
   /**
-   * Returns all totals, or those that changed since the last call with "changes". If there are only few addresses, all
-   * totals are returned.
+   * Returns the frame totals by address. With the scope `changes`, it returns only the totals that changed since the last
+   * such call, unless there are few addresses.
    */
   report(scope: "all" | "changes"): Pick<Layer2Report, FrameCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
@@ -158,7 +164,7 @@ export class FrameTotals {
 
 const maxFullReport = 16
 
-/** Completes a partial report with the totals of the previous report. Modifies the records of `before`. */
+/** Merges a report that lists only changed frame totals into the previous report. Modifies the totals in `before`. */
 export function mergeFrameReports(
   before: Layer2Report | undefined,
   { isPartial, ...report }: Layer2Report,
@@ -187,7 +193,10 @@ function createCounts() {
   }
 }
 
-/** Adds probe counts. Evicts the oldest sender at the limit, because a host can use a new MAC for each probe. */
+/**
+ * Adds `more` to the probe counts. The oldest sender is evicted at the size limit, because a host can use a new MAC for each
+ * probe.
+ */
 function countProbes(counts: Map<string, ProbeCounts>, more: ProbeCounts): void {
   const key = `${more.ip} ${more.mac} ${more.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}

@@ -20,14 +20,20 @@ export const addHandOverWaiter = (
   waitingFor: new Set(interfaces),
 })
 
-/** Records that an interface has finished its hand-overs. One that was removed or restarted also counts as finished. */
+/**
+ * Records that an interface has handed its addresses over to other nodes. A removed or restarted interface counts as
+ * finished.
+ */
 export const finishInterfaceHandOver = (
   handOver: PendingHandOver | undefined,
   name: string,
 ): PendingHandOver | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== name)) }
 
-/** Notifies the waiting actors and returns undefined if all interfaces have finished. */
+/**
+ * If all interfaces have handed their addresses over, notifies the waiting actors and returns undefined. Otherwise returns
+ * `handOver` unchanged.
+ */
 export function replyIfHandedOver(
   handOver: PendingHandOver | undefined,
   context: Context<never>,

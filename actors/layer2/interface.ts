@@ -34,7 +34,7 @@ export interface InterfaceConfig {
   readonly settings: InterfaceAnnouncementSettings
   readonly resources: SharedLayer2Resources
   readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
-  /** The address table, shared by all interfaces. The parent changes it, and then sends `desired` with the changed addresses. */
+  /** The election results by address, shared by all interfaces. After each change, the parent actor sends a `desired` message. */
   readonly table: ReadonlyMap<Ip, Layer2Address>
   readonly isOwnMac: (mac: string) => boolean
 }
@@ -57,11 +57,11 @@ export interface InterfaceDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  /** The addresses whose table entry changed. An interface that has just started reads the whole table. */
+  /** The addresses whose election result has changed. An interface actor that has just started reads all results instead. */
   readonly changed: readonly Ip[]
   /**
-   * The configuration of the interface's failure detection actor (the watch). Undefined disables it. `frozen` stops it,
-   * but keeps its take-overs and yields in effect.
+   * The configuration of the interface's failure detection, or undefined to disable it. `frozen` stops failure detection, but
+   * the interface keeps answering for the same addresses.
    */
   readonly watch: LivenessConfig | "frozen" | undefined
   /**
@@ -77,9 +77,7 @@ export type InterfaceMessage =
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
   | { readonly kind: "flush" }
-  /**
-   * Requests `interface-handed-over` once the newest table is in effect and all hand-overs have ended.
-   */
+  /** Asks the actor to send `interface-handed-over` when it has handed over all addresses that this node lost in the election. */
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
@@ -88,11 +86,11 @@ export interface InterfaceState {
   readonly frameCounter: FrameCounter
   readonly activity: LinkActivity
   readonly desired: InterfaceDesiredState | undefined
-  /** How this interface currently answers for each address, according to the address table. */
+  /** Where this node announces each address according to the election, without the overrides of failure detection. */
   readonly answers: Map<Ip, AnnouncementLocation>
   /**
-   * The changed answers that take effect once the failure detection actor has seen the change. Undefined if that actor
-   * is up to date.
+   * Changed election results that take effect after the failure detection actor has processed them. Undefined if there are
+   * none.
    */
   readonly waiting: Map<Ip, AnnouncementLocation> | undefined
   /** The addresses that the interface's failure detection actor tracks. */
@@ -102,10 +100,10 @@ export interface InterfaceState {
   readonly generation: number
   readonly overrides: ElectionOverrides
   readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
-  /** The addresses that this interface announces. Their protocol has an open socket. */
+  /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: AnnouncementBursts
-  /** The interface name to report when all hand-overs have ended. Absent if the parent is not waiting. */
+  /** The name of this interface, set while the parent actor waits for it to hand its addresses over to other nodes. */
   readonly handingOver?: string
 }
 type Self = Context<InterfaceMessage>
@@ -114,9 +112,7 @@ type Self = Context<InterfaceMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/**
- * The time after which a change of the address table takes effect, even if the failure detection actor has not replied.
- */
+/** The time after which new election results take effect, even if the failure detection actor has not acknowledged them. */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -179,8 +175,8 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
 }
 
 /**
- * Applies a new desired state. A table change goes to the failure detection actor first, so that an address that
- * another node holds is never announced.
+ * Applies a new desired state. The failure detection actor sees new election results first, so that this node never announces
+ * an address that another node still holds.
  */
 function applyDesired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
   const { config, watched, answers } = before
@@ -218,7 +214,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
-  // A steady stream of changes must not postpone the deadline.
+  // Start the timer only for the first pending change, so that frequent changes cannot postpone it.
   if (before.waiting === undefined) context.timers.set("watch-late", watchLateMs, { kind: "watch-late" })
   if (state.isWatchStarted) updateWatch(next, readsAll ? undefined : changed, context)
   return state.watch === undefined && taken !== undefined
@@ -226,11 +222,14 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     : next
 }
 
-/** Returns the settings by which `toRankedAddress` selects addresses, as a comparable value. */
+/** Returns a string that changes whenever a setting changes that decides which addresses failure detection tracks. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/** Puts the changed answers in `state.waiting` into effect. */
+/**
+ * Applies the pending election results in `state.waiting`, so that the interface starts or stops answering for those
+ * addresses.
+ */
 function commit(state: InterfaceState, overrides: ElectionOverrides, context: Self): InterfaceState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
@@ -275,8 +274,8 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
 }
 
 /**
- * Returns the take-overs, yields and hand-overs that a new failure detection actor inherits. They include announced
- * addresses that this node no longer leads.
+ * Returns the election overrides that a new failure detection actor starts with. An address that this node still announces,
+ * but is no longer elected for, counts as being handed over.
  */
 function getInheritedOverrides(
   { overrides, announced }: InterfaceState,
@@ -313,7 +312,7 @@ const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
- * Updates the sockets, multicast groups and announcements for the `changed` addresses, and for those whose override
+ * Updates the sockets, multicast groups and announcements for addresses whose election result or election override has
  * changed.
  */
 function reconcile(
@@ -360,8 +359,8 @@ function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState
 const getProtocol = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? "arp" : "ndp")
 
 /**
- * Returns the current responder if it matches the link, or a new one. Returns undefined if the protocol is off or its
- * socket cannot be opened.
+ * Returns the interface's ARP or NDP responder, and recreates it if the interface index or MAC has changed. Returns undefined
+ * if the protocol is disabled or the socket cannot be opened.
  */
 function ensureResponder(
   protocol: NeighborProtocol,

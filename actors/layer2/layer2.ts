@@ -76,8 +76,8 @@ type Self = Context<Layer2Message>
  */
 const scanEveryMs = 10_000
 /**
- * The scan interval per interface. With more than 40 interfaces it exceeds `scanEveryMs`, so that the idle CPU cost
- * stays constant.
+ * The time that each interface adds to the interval between interface scans. The interval thus grows beyond `scanEveryMs` on
+ * nodes with more than 40 interfaces, which keeps the idle CPU use constant.
  */
 const scanMsPerInterface = 250
 /** Minimum time between two scans. It merges the link events of many Pods that start together. */
@@ -85,7 +85,10 @@ const scanPauseMs = 50
 const reportPauseMs = 1000
 const maxSubscribers = 16
 
-/** The root actor of the layer 2 thread. It holds the address table and supervises one actor per interface. */
+/**
+ * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
+ * interface.
+ */
 export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   kind: "layer2",
   start(config, context) {
@@ -135,7 +138,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         return state
       case "scan":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
-        // A gossip actor that was restarted has forgotten its subscriber.
+        // Subscribe to the gossip keys again, because the gossip actor loses its subscriber when it restarts.
         subscribeKeys(state.livenessConfig, context)
         return scan(state, "resync", context)
       case "ready":
@@ -166,8 +169,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // A failure detection actor reports once more when it ends. If its interface has none any more, the report is
-        // out of date.
+        // A failure detection actor sends a last report when it stops. Do not keep that report as the interface's current state.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...noFrameCounts, dropped: message.dropped })
@@ -257,7 +259,7 @@ function updateInterface(state: Layer2State, name: string, changed: readonly Ip[
   const answering = state.answering.get(name)
   if (answering === undefined) return
   const { child, link, arp, ndp } = answering
-  // An interface that has crashed has forgotten which addresses it had taken over.
+  // Tell a restarted interface actor which addresses it had taken over from failed nodes.
   const taken = state.watchReports.get(name)?.overrides.taken ?? state.takenBefore
   context.send(child, {
     kind: "desired",
@@ -323,7 +325,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     handingOver: replyIfHandedOver(interfaceNames, context),
   }
   state.ownMacs.clear()
-  // A bond in the mode balance-alb puts the MACs of its ports into ARP replies.
+  // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.
   for (const { link, use } of classified)
     if (use.arp || use.ndp || link.hasMaster) state.ownMacs.add(formatLinkMac(link))
   for (const [name, now] of answering) {

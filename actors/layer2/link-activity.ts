@@ -2,14 +2,20 @@ import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
 
 /** Byte range of the sender's IP address in an ARP request and in a Neighbor Solicitation. */
 const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
-/** The minimum time between two decodings of a sender address. It limits the cost under load. */
+/** The sender of an ARP or NDP request is recorded at most once in this interval, to limit the CPU use under load. */
 const sampleIntervalMs = 100
 
-/** Tracks whether an interface still receives packets. A node uses this evidence if it has no other speaker to ask. */
+/**
+ * Tracks whether an interface still receives ARP or NDP packets. A node that cannot ask another speaker uses this to tell a
+ * peer's failure from a failure of its own link.
+ */
 export class LinkActivity {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
-  /** The last two hosts that sent an ARP or NDP request. Two are kept, because one may be the node that has failed. */
+  /**
+   * The last two hosts that sent an ARP or NDP request. They are used to test the link. One of the two may be the failed
+   * node.
+   */
   neighbours: readonly Ip[] = []
   #sampledMs = -Infinity
 

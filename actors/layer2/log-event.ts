@@ -1,7 +1,7 @@
 import type { LivenessEvent } from "../../cluster/liveness/state.ts"
 import type { Log } from "../../supervision/actor.ts"
 
-/** Logs a take-over, yield, hand-over or conflict. `logFields` holds the log fields for the interface and its MAC. */
+/** Logs a change of an address's owner, or a conflict over an address. `logFields` identifies the interface and its MAC. */
 export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Record<string, string>>, log: Log): void {
   switch (event.kind) {
     case "taken-over": {
@@ -55,7 +55,10 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       return log.info("another node has taken the address over", fields)
     }
     case "paused":
-      return log.debug("this thread was paused, restarting heartbeat timeouts", { lateMs: event.lateMs, ...logFields })
+      return log.debug("the layer 2 thread was paused; restarting heartbeat timeouts", {
+        lateMs: event.lateMs,
+        ...logFields,
+      })
     default:
       return event satisfies never
   }

@@ -12,15 +12,18 @@ import type { RecentRequester } from "./requesters.ts"
 export type Layer2Command =
   | Layer2Table
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
-  /** Subscribes to take-overs, yields, hand-overs and conflicts. Replaces the previous subscriber. */
+  /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2Event> }
   /** Subscribes to the state of the monitored nodes. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<MonitoredNodesReport> }
-  /** This speaker is about to stop. It keeps answering, but no longer defends its addresses. */
+  /**
+   * Signals that the speaker is shutting down. It still answers ARP and NDP, but no longer reacts when other hosts announce
+   * its addresses.
+   */
   | { readonly kind: "leaving" }
-  /** Requests `handed-over` once this node has stopped answering for all addresses that it has lost. */
+  /** Asks for a `handed-over` reply when this node has stopped answering for all addresses that it lost in the election. */
   | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandOverReply> }
-  /** Queries the requests received for these addresses, for `troupe diagnose`. */
+  /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
       readonly addresses: readonly Ip[]
@@ -28,13 +31,16 @@ export type Layer2Command =
     }
 
 /**
- * An update of the address table: the addresses that this node answers for or is a standby for. The thread announces
- * each address that this node newly leads.
+ * An update of the address table, which lists the addresses that this node is elected for or is a standby for. The layer 2
+ * thread announces each address that this node is newly elected for.
  */
 export interface Layer2Table {
   readonly kind: "table"
   readonly update: StateUpdate<Layer2TableHeader, Ip, Layer2Address>
-  /** The addresses that the previous layer 2 thread had taken over as a standby. Only a restarted thread gets them. */
+  /**
+   * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. Set only after a
+   * restart.
+   */
   readonly taken?: ReadonlySet<Ip>
 }
 
@@ -43,7 +49,7 @@ export interface Layer2TableHeader {
   readonly livenessConfig?: LivenessConfig
 }
 
-/** The reply to `get-request-counts`. */
+/** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
 export interface RequestCountsReply {
   readonly kind: "request-counts"
   readonly requests: readonly RequestCounters[]
@@ -51,12 +57,12 @@ export interface RequestCountsReply {
   readonly requesters: readonly RecentRequester[]
 }
 
-/** The reply to `await-hand-over`. */
+/** Confirms that this node has stopped answering for the addresses that it lost. It is the reply to `await-hand-over`. */
 export interface HandOverReply {
   readonly kind: "handed-over"
 }
 
-/** This node's role for one address. */
+/** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
 export interface Layer2Address {
   /**
    * This node's role in the election for the address:
@@ -66,21 +72,24 @@ export interface Layer2Address {
    */
   readonly role: "own" | "standby" | "handing-over"
   readonly interfaces: "all" | readonly string[]
-  /** The nodes that outrank this one in the election, best first, alive or not. */
+  /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that would outrank this one without `sticky` claims and drains. Those travel by gossip, so other nodes
-   * may not know them yet.
+   * The nodes that rank higher than this node if node drains and the `sticky` election policy are ignored. A node whose
+   * gossip state is out of date may still use this ranking.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
-   * The interfaces on which each node of `ahead` announces the address. Lists only nodes that do not use all their
-   * interfaces, and only if this node is a standby.
+   * The interfaces on which each higher-ranked node would announce the address. Nodes that use all interfaces are omitted.
+   * Set only if this node is a standby.
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
-/** Configuration of heartbeats and conflict detection. Without it, claims by other hosts are ignored. */
+/**
+ * The configuration of heartbeats and address conflict detection. Without it, ARP and NDP announcements of other hosts are
+ * ignored.
+ */
 export interface LivenessConfig {
   /** This node's name. */
   readonly self: string
@@ -94,7 +103,10 @@ export interface LivenessConfig {
   readonly members: readonly SegmentMember[]
   /** The interfaces on which this node monitors other speakers, even if it has no address there. */
   readonly watchesNodesOn?: "all" | readonly string[]
-  /** The gossip actor, which provides the heartbeat keys. Absent without gossip; then only hand-overs are tracked. */
+  /**
+   * The gossip actor, which provides the keys that authenticate heartbeats. If gossip is disabled, it is absent, and neither
+   * failures nor address conflicts are detected.
+   */
   readonly gossip?: ActorRef<SubscribeKeys>
 }
 
@@ -134,9 +146,9 @@ export interface LivenessReport {
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over from a failed leader. */
   readonly taken: readonly string[]
-  /** Addresses that this node is elected for, but leaves to another host. */
+  /** Addresses that this node is elected for but does not answer for, because another host does. */
   readonly yielded: readonly string[]
-  /** Addresses that this node answers for until their new leader has started. Absent if there are none. */
+  /** Addresses that this node still answers for until the newly elected node announces them. Absent if there are none. */
   readonly handingOver?: readonly string[]
   /**
    * Addresses whose leader answers heartbeats but not ARP or NDP, each with the leader's name. Absent if there are
@@ -150,7 +162,7 @@ export interface MonitoredNodesReport extends MonitoredNodes {
   readonly kind: "monitored-nodes"
 }
 
-/** A take-over, yield, hand-over or conflict on one interface. */
+/** A change of an address's owner, or a conflict over an address, as observed on one interface. */
 export interface Layer2Event {
   readonly kind: "layer2-event"
   /** The time of the event, in Unix milliseconds. */

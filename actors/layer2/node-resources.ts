@@ -12,13 +12,16 @@ import { getLinkSubnets } from "./subnets.ts"
  */
 const maxRequestsPerSecond = 3
 const checkIntervalMs = 1000
-/** Share of the packet limit that announcements and requests may use. The rest is reserved for replies to clients. */
+/**
+ * The share of the packet rate limit that gratuitous announcements and this node's own ARP and NDP requests may use. The rest
+ * is reserved for replies to clients.
+ */
 const unsolicitedShare = 2 / 3
 
 /** The lowest packet limit that leaves room for the two frames of an ARP announcement. */
 export const minPacketsPerSecond = 3
 
-/** The keys and packet budgets that all interfaces of the layer 2 thread share. Mutable. */
+/** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */
 export class SharedLayer2Resources {
   /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
@@ -39,7 +42,7 @@ export class SharedLayer2Resources {
     this.#maxPacketsPerSecond = maxPacketsPerSecond
   }
 
-  /** Replaces the list of interfaces that answer. */
+  /** Replaces the list of interfaces that answer ARP or NDP. */
   setLinks(links: readonly NetworkInterface[]): void {
     this.#subnets = links.flatMap((link) =>
       getLinkSubnets(link)
@@ -63,7 +66,10 @@ export class SharedLayer2Resources {
     return matches.length > 0 && matches.every(({ name }) => name === interfaceName)
   }
 
-  /** Counts ARP or NDP packets from `mac`. Returns false if they must not be sent now. */
+  /**
+   * Applies the rate limits to ARP or NDP packets that the interface with this MAC wants to send. Returns false if they
+   * exceed a limit.
+   */
   trySend(kind: "reply" | "announcement" | "request", mac: string, count = 1): boolean {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
     const limit = this.#maxPacketsPerSecond
@@ -77,7 +83,10 @@ export class SharedLayer2Resources {
     )
   }
 
-  /** Reserves the next free time for a reachability check, and returns it. All interfaces share one schedule. */
+  /**
+   * Reserves a time for the next check that a Service address answers ARP or NDP, and returns it. All interfaces share one
+   * schedule.
+   */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

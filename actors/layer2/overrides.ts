@@ -4,7 +4,7 @@ import { failureCauses } from "../../protocols/heartbeat/message.ts"
 /** The empty set of overrides: no address is taken over or yielded, so the interface follows the election. */
 export const noOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
-/** Returns the sum of two sets of counts. */
+/** Adds two sets of failure detection counters. */
 export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of failureCauses)

@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { Layer2Address, LivenessConfig } from "./messages.ts"
 
 /**
- * Converts an entry of the address table for the failure detection of one interface. Returns undefined if that ignores
- * the address.
+ * Converts an election result into the input for one interface's failure detection. Returns undefined if the address does not
+ * need to be tracked on that interface.
  */
 export function toRankedAddress(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
@@ -18,7 +18,7 @@ export function toRankedAddress(
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address
-  // Without gossip, this node cannot tell a conflict from another speaker.
+  // Without gossip, this node cannot tell whether a host that announces the address is a speaker, so it detects no conflicts.
   if (role === "own" && livenessConfig.gossip === undefined) return undefined
   const elsewhere = ahead.filter((name) => interfacesOf?.[name]?.includes(link.name) === false)
   return omitUndefined({

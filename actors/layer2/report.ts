@@ -59,7 +59,7 @@ export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): 
   return { kind: "monitored-nodes", responsive: [...responsive], silent: [...silent] }
 }
 
-/** Builds the report for subscribers, with all totals or only the changed ones. */
+/** Builds the layer 2 thread's report for its subscribers, with all frame totals or only the changed totals. */
 export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"): Layer2Report {
   const { totals, livenessConfig, watchReports, livenessTotals } = state
   const collect = (kind: keyof ElectionOverrides) =>
@@ -93,7 +93,10 @@ const collectHeartbeats = (watchReports: Layer2State["watchReports"]) =>
       .filter(([, { responsive, unresponsive }]) => responsive.length + unresponsive.length > 0),
   )
 
-/** Returns the unreachable addresses, except those whose leader replies on another interface. */
+/**
+ * Returns the addresses whose elected node does not answer ARP or NDP. A node that answers on another interface is not
+ * reported.
+ */
 function findUnreachableAddresses(watchReports: Layer2State["watchReports"]): Readonly<Record<string, string>> {
   const missing = [...watchReports].flatMap(([name, { reachability }]) => {
     const others = [...watchReports].flatMap(([other, report]) =>

@@ -2,7 +2,7 @@ import type { RequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FrameCounts } from "./counts.ts"
 
-/** Returns the request and reply counts of `addresses`, with the probes of other speakers. */
+/** Returns the numbers of ARP and NDP requests and replies for each address, including the probes that other speakers sent. */
 export const countRequests = (
   { requestsReceived, responsesSent, inquiries }: FrameCounts,
   addresses: readonly Ip[],

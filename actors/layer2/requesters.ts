@@ -7,7 +7,7 @@ export interface Requester {
   readonly atMs: number
 }
 
-/** A requester as reported to `troupe diagnose`. */
+/** A host that recently sent an ARP or NDP request for a Service address, as reported to `troupe diagnose`. */
 export interface RecentRequester extends Omit<Requester, "atMs"> {
   /** The requested service address. */
   readonly address: Ip
@@ -18,12 +18,12 @@ export interface RecentRequester extends Omit<Requester, "atMs"> {
 export type RequestersByAddress = ReadonlyMap<Ip, readonly Requester[]>
 
 /**
- * The maximum number of requesting hosts that are remembered for each address. One of them is the speaker that checks
- * reachability.
+ * The maximum number of hosts that are remembered as senders of ARP or NDP requests for one address. The speaker that checks
+ * the address's reachability counts as one.
  */
 export const maxRequesters = 8
 
-/** Merges the newer requesters in `more` into `known`. */
+/** Adds the senders of ARP and NDP requests in `more` to `known`, and keeps the newest senders for each address. */
 export function addRequesters(known: Map<Ip, readonly Requester[]>, more: RequestersByAddress): void {
   for (const [address, newer] of more) {
     const older = (known.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))

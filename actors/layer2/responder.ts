@@ -69,7 +69,10 @@ const harmless: ReadonlySet<string> = new Set([
 /** Minimum time between two log lines about failed replies. */
 const errorLogIntervalMs = 1000
 
-/** Answers one protocol on one interface. Frames are handled in the socket callback and bypass the actor's mailbox. */
+/**
+ * Answers either ARP or NDP requests on one interface. Frames are handled in the socket callback and bypass the actor's
+ * mailbox.
+ */
 export class Responder {
   readonly index: number
   readonly mac: Uint8Array
@@ -134,7 +137,7 @@ export class Responder {
       this.#socket?.leaveGroup(toMulticastMac(group))
   }
 
-  /** Tries again to join the groups that the kernel refused. */
+  /** Tries again to join the multicast groups that could not be joined earlier. */
   retryGroups(): void {
     for (const group of takeSetValues(this.#failedGroups)) this.#join(group)
   }
@@ -204,7 +207,7 @@ export class Responder {
     else if (sent !== undefined) this.#logSendError({ op: replyOp, ...fields(), error: sent.error.message })
   }
 
-  /** Records a probe, so that `troupe diagnose` can tell lost requests from lost replies. */
+  /** Counts an ARP or NDP probe from another speaker, so that `troupe diagnose` can tell lost requests from lost replies. */
   #recordProbe(ip: Ip, frame: Uint8Array, mac: string, wasAnswered: boolean): void {
     const { frameCounter, environment } = this.#setup
     const broadcast = isGroupMac(frame.subarray(0, 6))
@@ -219,7 +222,7 @@ export class Responder {
     })
   }
 
-  /** Records a requester. `troupe diagnose` uses it as the client if `--from` is not set. */
+  /** Records the sender of an ARP or NDP request. `troupe diagnose` uses that host as the client if `--from` is not set. */
   #recordRequester(ip: Ip, senderIp: Ip, senderMac: Uint8Array): void {
     const { frameCounter, environment } = this.#setup
     frameCounter.addRequester(ip, senderIp, () => ({

@@ -34,7 +34,8 @@ export interface Layer2State {
   readonly stopWatching: Cancel | undefined
   readonly table: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
   /**
-   * The addresses that the previous layer 2 thread had taken over. They are kept until the next change of the table.
+   * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
+   * the next election results arrive.
    */
   readonly takenBefore: ReadonlySet<Ip> | undefined
   /** The names of the interfaces that run a failure detection actor. */

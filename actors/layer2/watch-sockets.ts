@@ -17,10 +17,10 @@ export interface LivenessSocketHandlers {
   onDrop(reason: "malformed-claim" | "group-claim"): void
 }
 
-/** The decoder errors for valid frames that claim no address. */
+/** The decoding errors that only mean that a valid ARP or NDP frame announces no address. They are not counted as drops. */
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
-/** The sockets of one interface for heartbeats and for the ARP and NDP claims of other hosts. */
+/** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */
 export class LivenessSockets {
   /** The interface of these sockets. It may be replaced as long as its index and MAC stay the same. */
   link: NetworkInterface
@@ -36,13 +36,13 @@ export class LivenessSockets {
   ) {
     this.link = link
     const open = (frames: PacketFilter["frames"], frame: (bytes: Uint8Array) => void) => {
-      // The parent actor learns of link errors from the interface list.
+      // Socket errors are ignored here, because the layer 2 actor detects link failures when it scans the interfaces.
       const callbacks = { frame, allRead: () => handlers.onBatchEnd(), error: () => undefined }
       const opened = packets.open({ interfaceIndex: link.index, frames }, callbacks)
       if (opened.ok) return void this.#sockets.set(frames, opened.value)
       this.isOpen = false
       const fields = { op: "openClaimSocket", error: opened.error.message, frames, interface: link.name }
-      log.error("failed to watch claims", fields)
+      log.error("failed to open a socket for heartbeats or address conflict detection", fields)
     }
     const onClaim = (claim: ReturnType<typeof decodeArpClaim | typeof decodeAdvertisementClaim>) => {
       if (!claim.ok) {

@@ -38,8 +38,8 @@ export type LivenessActorReport = Layer2Event | LivenessCountsReport | Interface
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessOutput =
   /**
-   * The current take-overs, yields and hand-overs. Sent after each change, and in reply to each `desired` message with
-   * its `generation`.
+   * The addresses for which this node deviates from the election. Sent after each change, and in reply to each `desired`
+   * message, whose `generation` it repeats.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -64,7 +64,10 @@ export interface InterfaceNodesReport {
   readonly nodes: MonitoredNodes
 }
 
-/** The desired state of a failure detection actor. Its reply repeats `generation`. */
+/**
+ * The desired state of a failure detection actor. The actor acknowledges it with an `overrides` message of the same
+ * `generation`.
+ */
 export interface LivenessDesiredState {
   readonly kind: "desired"
   readonly generation: number
@@ -133,8 +136,8 @@ class Watch implements SegmentEnvironment {
   }
 
   /**
-   * Sends the pending output in order of urgency: changed take-overs and yields, announcements, then log lines and
-   * Events.
+   * Sends the pending output, the most urgent first: changes of the addresses that this node answers for, gratuitous
+   * announcements, and then log lines and Events.
    */
   flush(): void {
     this.#isFlushQueued = false
@@ -254,7 +257,7 @@ class Watch implements SegmentEnvironment {
 
   countDrop(reason: string): void {
     this.#dropped.set(reason, (this.#dropped.get(reason) ?? 0) + 1)
-    // Another cluster on the same segment sends unauthenticated heartbeats all the time.
+    // Report unauthenticated heartbeats less often, because another cluster on the same segment can send them constantly.
     this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countDelayMs)
   }
 
@@ -299,7 +302,7 @@ class Watch implements SegmentEnvironment {
     this.#timer = { dueMs, cancel }
   }
 
-  /** Turns an exception outside of a message into a crash of this actor. */
+  /** Runs a socket or timer callback. If it throws, the actor crashes, so that its supervisor restarts it. */
   #runSupervised(work: () => void): void {
     try {
       work()

@@ -4,9 +4,9 @@ import type { AddressOwnership } from "./ownership.ts"
 import { defendIntervalMs, pauseToleranceMs } from "./settings.ts"
 import type { AddressClaim, SegmentContext } from "./state.ts"
 
-/** Recent claims by other hosts for one address of this node. */
+/** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
-  /** The claim that is handled at `dueMs`. If there is none, the dispute ends at `dueMs`. */
+  /** The conflicting ARP or NDP packet to handle at `dueMs`. If it is undefined, the conflict ends at `dueMs`. */
   claim: AddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -16,11 +16,11 @@ interface Dispute {
 }
 
 /**
- * The delay before a member's claim is handled. An update that explains it, such as a drain, may reach this node a
- * moment later.
+ * The delay before this node reacts when another speaker announces one of its addresses. The reason, such as a node drain,
+ * may reach this node a moment later.
  */
 const graceMs = 150
-/** The minimum time between two defences of an address against another member. They stop after `maxDefences`. */
+/** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
 const minDefenceIntervalMs = 500
 const maxDefences = 16
 /** The time for which a conflicting host must be silent before this node answers again, with the policy `cease`. */
@@ -28,8 +28,8 @@ const ceaseMs = 60_000
 const lookupValidMs = 60_000
 
 /**
- * Handles ARP and NDP packets in which other hosts claim an address. Such claims never show that a node is alive, but
- * clients follow the last one.
+ * Handles ARP and NDP packets in which another host claims an address of this node. They do not prove that a speaker is
+ * alive, but they matter because clients use the MAC from the latest packet.
  */
 export class ConflictHandler {
   dueMs = Infinity
@@ -64,7 +64,7 @@ export class ConflictHandler {
     }
     if (this.#ownership.getState(ip) === undefined) return
     const name = this.#findMemberName(mac)
-    // A switch or a kernel can reply in a member's name. Only a speaker announces.
+    // Only a gratuitous announcement must come from a speaker. A reply can also come from a switch or from the node's kernel.
     if (name !== undefined && !gratuitous) return this.#onReply(ip, name)
     if (name !== undefined) this.#onAnnouncement(ip, name)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -72,7 +72,8 @@ export class ConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // A member that cannot receive will not yield. The short delay merges the two frames of an ARP announcement.
+    // Defend the address quickly against a speaker that answers no heartbeats, because it will not give the address up by
+    // itself. The 10 ms delay lets both frames of an ARP announcement count as one.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -99,7 +100,7 @@ export class ConflictHandler {
     }
   }
 
-  /** Stops covering for a node that forwards traffic, if requests are answered in its name. */
+  /** Handles an ARP or NDP reply from a node that seemed to have failed. This node then stops answering in that node's place. */
   #onReply(ip: Ip, name: string): void {
     const { peers, forwarding } = this.#detector
     const peer = peers.get(name)
@@ -111,10 +112,11 @@ export class ConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // A peer that still pings, but never acks, cannot receive.
+    // The peer announces but sends no heartbeats, so they are probably filtered. If they still arrive, the peer cannot
+    // receive, and it remains failed.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pauseToleranceMs) {
       peer.isFiltered = true
-      // A layer 2 thread that has just restarted also announces before its first heartbeat. It may fail again.
+      // Keep probing the peer. It may instead be a speaker that has just restarted, and that may fail again.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -138,10 +140,11 @@ export class ConflictHandler {
     dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
   }
 
-  /** Announces an address again that this node keeps and another member has announced. */
+  /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // Without heartbeats between the two nodes, the better candidate announces last.
+    // If the two nodes exchange no heartbeats, the lower-ranked node does not defend the address, so clients use the
+    // higher-ranked node.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     const defended = !isOutranked && dispute.defences++ < maxDefences
     counts.contests++
@@ -153,7 +156,7 @@ export class ConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // A better candidate may just have restarted. If the split lasts, this node yields and reports it then.
+    // A higher-ranked node may just have restarted, so report no split brain yet. It is reported later if it persists.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })
@@ -174,7 +177,10 @@ export class ConflictHandler {
     }
   }
 
-  /** Resolves the node addresses of members without known MACs. Returns true while replies may still arrive. */
+  /**
+   * Sends ARP or NDP requests to learn the MACs of gossip members that publish none. Returns true while replies may still
+   * arrive.
+   */
   #lookUpMembers(nowMs: number): boolean {
     let isPending = false
     for (const { name, address, macs } of this.#context.members.values()) {

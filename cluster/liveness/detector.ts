@@ -14,15 +14,15 @@ import {
 import type { SegmentMember, SegmentContext } from "./state.ts"
 
 /**
- * The callbacks of a `FailureDetector`. The listener learns of failures, and its address queries travel in pings and
- * acks.
+ * The callbacks of a `FailureDetector`. They receive peer failures, and provide the address information that heartbeats
+ * carry.
  */
 export interface FailureDetectorListener {
-  /** Returns true if this node's addresses depend on the peer. */
+  /** Returns true if the peer's failure or recovery can change which addresses this node answers for. */
   dependsOn(name: string): boolean
-  /** Returns true if this node would replace the peer for some address. */
+  /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the peers for which address queries are waiting. */
+  /** Returns the peers that this node still has to ask whether they answer for an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): Heartbeat["addresses"]
   buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
@@ -30,21 +30,24 @@ export interface FailureDetectorListener {
   onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
   onPeerChange(peer: MonitoredPeer): void
-  /** Called after this node was isolated or declared down, when clients may have been sent elsewhere. */
+  /**
+   * Called when this node is reachable again after it was isolated or declared down. Clients may have switched to another
+   * node.
+   */
   onRejoin(): void
 }
 
 export interface FailureDetectorOptions {
-  /** A random 32-bit number that ties acks to this instance. */
+  /** A random 32-bit ID that acks repeat, so that acks for pings from before a restart are ignored. */
   readonly session: number
   /**
-   * The wall clock minus the monotonic clock. With it, all nodes ping at the same moments, so that each wakes up once
-   * per interval.
+   * The wall clock minus the monotonic clock. It aligns the pings of all nodes, so that each node wakes up only once per
+   * interval.
    */
   readonly clockOffsetMs: number
 }
 
-/** The maximum age of an ack, and of a request to confirm a failure. Older ones are ignored. */
+/** Heartbeat acks and requests to confirm a peer's failure are ignored when they are older than this. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -52,13 +55,13 @@ const portProbeIntervalMs = 10_000
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
   readonly forwarding: ForwardingMonitor
-  /** The time until which this node answers no pings, so that the others replace it. */
+  /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
   mutedUntilMs = 0
   readonly #context: SegmentContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatOutbox
-  /** The peers to ping, oldest first, when the rate limit leaves a frame to spare. */
+  /** The peers whose low-priority ping waits for spare capacity under the heartbeat rate limit, oldest first. */
   readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
   readonly #suspects = new Set<MonitoredPeer>()
@@ -68,7 +71,10 @@ export class FailureDetector {
   #subjects: readonly MonitoredPeer[] = []
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeer[] = []
-  /** A pause discards the suspicions, but the next ack still has to count as the end of an isolation. */
+  /**
+   * True if no peer was answering when this thread was paused. The next ack then still counts as the end of this node's
+   * isolation.
+   */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -91,7 +97,7 @@ export class FailureDetector {
     return dueMs
   }
 
-  /** The name of the nearest peer that monitors this node. */
+  /** The name of the first peer that monitors this node: the peer that precedes it in name order. */
   get firstMonitor(): string | undefined {
     return this.#ring.at(-1)?.name
   }
@@ -102,8 +108,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns true if heartbeats can decide about the member: they work on this segment, and it either answers them or
-   * sends nothing at all.
+   * Returns true if heartbeats reliably show whether the member is up. That is the case if they work on this segment, and the
+   * member either answers them or is completely silent.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -111,13 +117,14 @@ export class FailureDetector {
     return peer?.isFiltered !== true && !cannotReceive && this.responsive.length > 0
   }
 
-  /** Applies a change of the members or of the configuration. */
+  /** Updates the monitored peers after the gossip members or the configuration have changed. */
   update(before: ReadonlyMap<string, SegmentMember>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // This node would not notice that an unmonitored peer is gone. If the peer is alive, its next hello adds it again.
+      // Forget a peer that is no longer alive in gossip and that this node does not ping, because its state would become
+      // stale. If the peer is alive, its next hello message adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -125,7 +132,7 @@ export class FailureDetector {
         this.#suspects.delete(peer)
         this.#deferred.delete(peer)
       } else if (hasChanged) {
-        // A firewall that has split gossip may also refuse connections.
+        // Test the peer's gossip port again. If a firewall now blocks gossip, a refused connection does not prove a crash.
         this.#retestPort(peer)
         if (peer.suspicion?.cause !== undefined) peer.suspicion.dueMs = this.#context.host.nowMs()
       }
@@ -136,8 +143,8 @@ export class FailureDetector {
   }
 
   /**
-   * Pings a member, unless a ping is under way. A node that is alone on its segment does not search for members.
-   * With `deferred`, the ping waits for a spare frame.
+   * Pings a member, unless it was pinged very recently. Unknown members are skipped while this node has no peer on the
+   * segment. With `deferred`, the ping waits for spare capacity under the rate limit.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -148,7 +155,7 @@ export class FailureDetector {
     else this.#defer(peer)
   }
 
-  /** Discards unconfirmed evidence, after this node was paused or cut off itself. */
+  /** Restarts the timeouts of all suspected peers, because this node itself was paused or disconnected. */
   #resetSuspicions(): void {
     const nowMs = this.#context.host.nowMs()
     for (const peer of this.#suspects) peer.suspicion = { sinceMs: nowMs, pings: 0, dueMs: nowMs }
@@ -175,7 +182,10 @@ export class FailureDetector {
     this.#pingDeferred()
   }
 
-  /** Handles an authenticated heartbeat. Only an ack is known to be fresh; other messages merely prompt a ping. */
+  /**
+   * Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other messages could be
+   * replayed.
+   */
   receive(message: Heartbeat): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
@@ -190,7 +200,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // If all peers that this node monitors have failed at once, one of its own monitors has to confirm it.
+    // None of the monitored peers answers. Ping the sender, so that its ack can confirm their failure.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -199,7 +209,8 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // A speaker that has not crashed, and accepts connections only on another segment, may have lost this one.
+    // Assume that the peer's kernel still forwards on this segment only if its speaker has crashed or the probe used this
+    // segment. A reply through another segment says nothing about this one.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -217,14 +228,17 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // A monitor that has just started learns from this ping that it has to monitor this node.
+    // Ping the monitoring peers that sent a hello. A peer that has just started discovers this node through the ping.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
-  /** Broadcasts a hello. Hellos back off until all nodes of a segment together send at most ten a second. */
+  /**
+   * Broadcasts a hello message, by which peers discover this node. The interval grows until all nodes of a segment together
+   * send at most ten hellos per second.
+   */
   #sendHello(nowMs: number): void {
     this.#send("hello", undefined, {})
     const hasFailures = this.#ring.length < this.peers.size
@@ -244,8 +258,8 @@ export class FailureDetector {
   }
 
   /**
-   * Sends deferred pings while the rate limit has frames to spare. Retries go first, so that the search for many peers
-   * after a start delays no verdict.
+   * Sends low-priority pings while the rate limit has spare capacity. Suspected peers are pinged first, so that peer
+   * discovery after a start does not delay the detection of a failure.
    */
   #pingDeferred(): void {
     while (this.#deferred.size > 0 && this.#context.host.nowMs() >= this.#outbox.spareMs) {
@@ -292,7 +306,7 @@ export class FailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // The first request may be about a ping that is still under way.
+      // Ping the suspected peer only when asked twice. The first request may be caused by an ack that was merely late.
       const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -322,7 +336,7 @@ export class FailureDetector {
     this.#deferred.delete(peer)
     if (cause === undefined) this.#confirm(peer.name, ack.suspects, nowMs)
     else {
-      // The outage may have been this node's own, or the whole switch's.
+      // Restart the timeouts of the other suspected peers, because this node's own link or the switch may have been down.
       this.#resetSuspicions()
       this.#retestPort(peer)
       this.#scheduleHello()
@@ -336,7 +350,10 @@ export class FailureDetector {
     this.#probePort(peer)
   }
 
-  /** Pings the suspect, and asks the monitor to repeat its verdict in an ack. */
+  /**
+   * Handles another node's alert that a peer is down. Pings that peer, and asks the alerting node to confirm the failure in
+   * an ack.
+   */
   #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
@@ -344,7 +361,7 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Later candidates get their confirmation from the peers that they monitor, which spares the suspect's monitors.
+    // Only the node that is next in line asks the alerting nodes for confirmation, so that they are not flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
       this.#probePort(peer)
@@ -360,10 +377,11 @@ export class FailureDetector {
     }
   }
 
-  /** Retries, judges the evidence, and declares the peer down once the verdict is confirmed. */
+  /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
   #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link has come back, so the silence proves nothing. The peer may even have replaced this node.
+      // This node's own link was down and is back, so the peer's silence proves nothing. The peer may have taken over its
+      // addresses.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }
@@ -381,7 +399,8 @@ export class FailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // A node that cannot test the peer's port relies on the monitors. One alone may have lost all its port probes.
+    // If this node cannot probe the peer's gossip port, it adopts another node's finding, but only a confirmed one. A single
+    // node can be wrong because its probes were lost.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
@@ -405,13 +424,16 @@ export class FailureDetector {
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
-    // A killed process accepts connections until the kernel has freed its memory, which can outlast the retries.
+    // Probe the gossip port again. A killed process can appear to accept connections until the kernel has freed its memory.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
     peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
-  /** Returns the evidence that the peer has failed and not this node, or undefined if there is none. */
+  /**
+   * Returns a description of the evidence that the fault lies with the peer rather than this node. Returns undefined if there
+   * is none.
+   */
   #findConfirmation(
     peer: MonitoredPeer,
     suspicion: PeerSuspicion,
@@ -424,7 +446,7 @@ export class FailureDetector {
     if (member?.state !== "alive") return "that node is not a live gossip member"
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
-    // A node that cannot receive must not attract traffic.
+    // Test this node's own link first, because a node that cannot receive must not take addresses over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "the local link works, because other hosts answer on it"
     if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {

@@ -9,7 +9,10 @@ import type { SegmentContext } from "./state.ts"
 export class ForwardingMonitor {
   /** When `tick` has to run next. */
   dueMs = Infinity
-  /** When this node last received an ack. A missed probe counts only while acks arrive, because this node's link may be down. */
+  /**
+   * When this node last received a heartbeat ack from any peer. Without recent acks, this node's own link may be down, so
+   * unanswered TCP probes are not counted.
+   */
   lastAckMs = -Infinity
   readonly #context: SegmentContext
   readonly #peers = new Map<MonitoredPeer, { readonly endMs: number; silentMs: number }>()
@@ -23,12 +26,12 @@ export class ForwardingMonitor {
     return peer !== undefined && this.#peers.has(peer)
   }
 
-  /** Returns true if the peer's kernel has answered one of the last probes. */
+  /** Returns true if the peer's kernel has recently answered a TCP probe of its gossip port. */
   hasAnswered(peer: MonitoredPeer): boolean {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
-  /** Probes a failed peer until gossip decides about it, or for at most `maxUnannouncedMs`. */
+  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxUnannouncedMs`. */
   track(peer: MonitoredPeer): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
@@ -36,14 +39,14 @@ export class ForwardingMonitor {
     this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
   }
 
-  /** Stops tracking a peer, so that only its heartbeats count. */
+  /** Stops the TCP probes of a peer. From then on, only heartbeats decide whether the peer is up. */
   forget(peer: MonitoredPeer): void {
     this.#peers.delete(peer)
     peer.kernelSeenMs = -Infinity
     peer.isFiltered = false
   }
 
-  /** Probes the tracked peers. Returns those that are no longer tracked. */
+  /** Sends a TCP probe to each tracked peer, and returns the peers whose tracking has just ended. */
   tick(): readonly MonitoredPeer[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()
@@ -64,5 +67,5 @@ export class ForwardingMonitor {
   }
 }
 
-/** Returns the time after which a kernel that answers no probe counts as gone. */
+/** Returns how long TCP probes may go unanswered before the peer's kernel counts as down. */
 const getMaxSilenceMs = (peer: MonitoredPeer): number => 2 * heartbeatIntervalMs + peer.timeoutMs

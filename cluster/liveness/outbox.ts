@@ -12,13 +12,16 @@ const frameIntervalMs = 1000 / heartbeatFramesPerSecond
 const maxQueued = 1024
 
 /**
- * Limits a node's heartbeat frames on one segment with a token bucket. Messages that find no token wait for the next
- * one, and then share a frame. A frame for several recipients is a broadcast.
+ * Limits the rate of a node's heartbeat frames on one segment with a token bucket. Messages above the rate are queued, and
+ * later sent together in one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatOutbox {
   readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
-  /** The time at which the token bucket was empty, or will be. It starts empty, so that restarts add no tokens. */
+  /**
+   * The state of the token bucket, as the time at which it had no tokens. It starts empty, so that restarts cannot exceed the
+   * rate.
+   */
   #emptyMs: number
 
   constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
@@ -32,25 +35,28 @@ export class HeartbeatOutbox {
   }
 
   /**
-   * The time at which the token bucket is almost full. From then on, an optional message delays neither heartbeats nor
-   * their retries.
+   * The time at which the token bucket is almost full. Low-priority pings wait until then, so that they never delay regular
+   * heartbeats.
    */
   get spareMs(): number {
     return this.#emptyMs + (heartbeatBurstFrames - 1) * frameIntervalMs
   }
 
-  /** Sends a message to `mac`, or to all, now or with a later frame. Drops and counts it if the queue is full. */
+  /**
+   * Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit, it is queued. If the queue is full, it is dropped and
+   * counted.
+   */
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // A retry replaces the message that still waits. The ack of a replayed ping does not.
+    // A newer message replaces a queued message with the same key. An older one, such as the ack of a replayed ping, is dropped.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")
     else if (queued === undefined || queued.message.sentMs <= message.sentMs) queue.set(key, { message, mac })
   }
 
-  /** Sends waiting messages for as long as there are tokens. */
+  /** Sends queued heartbeats until the rate limit is reached. */
   flush(): void {
     while (this.dueMs < Infinity && this.#takeToken()) {
       const waiting = Object.values(this.#queues).flatMap((queue) =>

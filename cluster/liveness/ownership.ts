@@ -11,10 +11,10 @@ import type { PeerFailure, MonitoredPeer } from "./peer.ts"
 import { defendIntervalMs, gossipConvergenceMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
 import type { ElectionOverrides, SegmentContext, RankedAddress } from "./state.ts"
 
-/** The state of an address that this node answers for or is entitled to. A plain standby address has none. */
+/** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
   | Active
-  /** This node leaves the address to `holder` for as long as that node's acks say that it answers. */
+  /** The node `holder` answers for the address. This node stays silent for as long as the holder's heartbeats confirm that. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -22,8 +22,11 @@ type Entry =
 
 interface Active {
   /**
-   * `own`: this node is elected. `taken`: it replaces a failed node. `covering`: it answers requests for a failed speaker,
-   * but does not announce, so that the clients stay with that node while it forwards their traffic.
+   * The reason why this node answers for the address:
+   * - `own`: this node is elected.
+   * - `taken`: it replaces a failed node.
+   * - `covering`: it answers for a failed speaker whose node still forwards traffic. It sends no gratuitous announcements, so
+   *   existing clients stay with that node.
    */
   readonly state: "own" | "taken" | "covering"
   announcedMs: number
@@ -34,21 +37,20 @@ interface Active {
 interface HandOver {
   readonly state: "handing-over"
   readonly sinceMs: number
-  /**
-   * The node to which a taken-over address returns. That return is reported as a yield. Undefined for other hand-overs.
-   */
+  /** The recovered node that gets the address back, if this node had taken it over from a failed node. Otherwise undefined. */
   readonly returnsTo: string | undefined
   endMs: number
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
 
-/** The time for which a hand-over continues after the new owner has started, for requests that are under way. */
-const overlapMs = 50
 /**
- * The time for which a burst of announcements counts as running. A burst that began within it will still be repeated.
+ * How long the old owner of an address keeps answering after the new owner has started, so that no ARP or NDP request is
+ * lost.
  */
+const overlapMs = 50
+/** For this time after a burst of gratuitous announcements starts, more of them are still to come, so no new burst is needed. */
 const burstMs = 3000
-/** Delay of the second announcement when an address is reclaimed. */
+/** The delay before the second gratuitous announcement, when this node wins clients back from another node. */
 const repeatMs = 200
 
 const isAnnouncing = (entry: Entry | undefined): entry is Active => entry?.state === "own" || entry?.state === "taken"
@@ -60,7 +62,7 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
  */
 export class AddressOwnership {
   readonly table = new Map<Ip, RankedAddress>()
-  /** The addresses about which to ask each peer whether it answers for them, by peer name. */
+  /** For each peer, the addresses that the next pings ask about: does the peer answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
   /** When the next hand-over ends or the next announcement is repeated. */
   dueMs = Infinity
@@ -73,7 +75,7 @@ export class AddressOwnership {
     yielded: new Set<Ip>(),
     handingOver: new Set<Ip>(),
   }
-  /** When each reclaimed address is announced for the second time. */
+  /** When to send the second gratuitous announcement for each address that was passed to `reclaim`. */
   readonly #repeats = new Map<Ip, number>()
   /** Peers whose failure or recovery changes what this node answers for. */
   #dependencies = new Set<string>()
@@ -114,7 +116,7 @@ export class AddressOwnership {
     return this.#dependencies.has(name) || this.queries.has(name)
   }
 
-  /** Returns true if the peer is the only working candidate ahead of this node for some address. */
+  /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean {
     const isOut = (other: string) =>
       this.#context.members.get(other)?.state !== "alive" || this.#detector.peers.get(other)?.failure !== undefined
@@ -123,7 +125,10 @@ export class AddressOwnership {
       .some(({ ahead }) => ahead.includes(name) && ahead.every((each) => each === name || isOut(each)))
   }
 
-  /** Adds or replaces an address. `wasAnswered`: the interface answered for it before this instance started. */
+  /**
+   * Adds or replaces an election result. `wasAnswered` is true if the interface answered for the address before this actor
+   * started.
+   */
   upsert(watched: RankedAddress, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
@@ -137,13 +142,13 @@ export class AddressOwnership {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without peers, as on a Pod's interface, no standby address can change.
+    // Skip the standby addresses if there are no peers, as on a Pod's interface, because no node there can fail.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
   }
 
-  /** Applies the rule: this node answers if every better candidate is dead in gossip or down on this segment. */
+  /** Decides whether this node answers for the address. It does if it is elected, or if all higher-ranked nodes have failed. */
   evaluate(ip: Ip): void {
     const watched = this.table.get(ip)
     const entry = this.#entries.get(ip)
@@ -158,7 +163,8 @@ export class AddressOwnership {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // The members can change a moment before the election does.
+    // Keep an address that was taken over: gossip can report the failure a moment before the election assigns the address to
+    // this node.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
@@ -166,8 +172,8 @@ export class AddressOwnership {
   }
 
   /**
-   * Handles a peer that has appeared, failed or recovered. It may have answered for this node's addresses in the
-   * meantime.
+   * Handles a peer that has appeared, failed or recovered. Decides again which addresses this node answers for, and asks the
+   * peer whether it also answers for them.
    */
   onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
@@ -180,7 +186,7 @@ export class AddressOwnership {
     if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
   }
 
-  /** Returns the next addresses to compare with the peer, in rotation. */
+  /** Returns the addresses that the next ping asks the peer about. If they do not all fit into one ping, they take turns. */
   buildPingPayload(name: string): readonly HeartbeatAddressState[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
@@ -189,7 +195,10 @@ export class AddressOwnership {
     return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
   }
 
-  /** Answers a peer's queries. If the peer has released an address, this node announces it last. */
+  /**
+   * Returns this node's state for each address that a peer's ping asks about. If the peer has released an address, this node
+   * announces it again, so that clients switch to this node.
+   */
   buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
@@ -219,7 +228,7 @@ export class AddressOwnership {
     if (this.queries.get(from)?.size === 0) this.queries.delete(from)
   }
 
-  /** Ends a hand-over, because another host has started to answer. */
+  /** Schedules the end of an address's hand-over, because another host has started to answer for the address. */
   onSuccessor(ip: Ip, to: string | undefined, mac: string): void {
     const entry = this.#entries.get(ip)
     if (entry?.state !== "handing-over" || entry.successor !== undefined) return
@@ -229,7 +238,10 @@ export class AddressOwnership {
     this.dueMs = Math.min(this.dueMs, entry.endMs)
   }
 
-  /** Starts a new burst for an address of this node and returns true, unless one began within `minAgeMs`. */
+  /**
+   * Starts a burst of gratuitous announcements for an address of this node. Returns false if this node does not announce the
+   * address, or if the last burst began less than `minAgeMs` ago.
+   */
   reannounce(ip: Ip, minAgeMs = burstMs): boolean {
     const { host } = this.#context
     const entry = this.#entries.get(ip)
@@ -240,8 +252,8 @@ export class AddressOwnership {
   }
 
   /**
-   * Announces an address that clients may have learned from another node: now, and again soon in case that frame is lost.
-   * A running burst keeps its schedule, so that the clients also get every announcement that gossip alone would send.
+   * Wins back clients that may have learned another node's MAC for the address. Announces the address now, and again shortly
+   * afterwards in case that frame is lost. Announcements that are already scheduled do not change.
    */
   reclaim(ip: Ip): void {
     const { host } = this.#context
@@ -250,7 +262,10 @@ export class AddressOwnership {
     this.dueMs = Math.min(this.dueMs, host.nowMs() + repeatMs)
   }
 
-  /** Reclaims all addresses after this node was isolated or declared down. Each monitor may report the same outage. */
+  /**
+   * Announces all addresses again after this node was isolated or declared down. Several calls for the same outage have no
+   * extra effect.
+   */
   onRejoin(): void {
     for (const ip of this.listAnnounced())
       if (this.#context.host.isOnLink(ip) && !this.#repeats.has(ip)) this.reclaim(ip)
@@ -278,7 +293,8 @@ export class AddressOwnership {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // The others have not learned of this node's drain, so gossip is cut. Missing acks tell them sooner.
+        // No node took the address over, so gossip has probably not delivered this node's drain. Stop answering heartbeats,
+        // so that the other nodes declare this node down and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
@@ -287,7 +303,10 @@ export class AddressOwnership {
     }
   }
 
-  /** Announces an address that a peer has released. Its clients have already left any failed node that still forwards. */
+  /**
+   * Announces an address that a peer has released. Its clients have moved to that peer, so there is no longer a reason to
+   * keep them on a failed node that still forwards traffic.
+   */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
     const covered = this.table
@@ -299,7 +318,10 @@ export class AddressOwnership {
     this.reannounce(ip)
   }
 
-  /** Returns why a live gossip member cannot answer for the address on this segment, or undefined if it may. */
+  /**
+   * Returns the failure that heartbeats have detected for a member that is alive in gossip. Returns undefined if the member
+   * may still answer for the address.
+   */
   #getFailure(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
@@ -330,11 +352,15 @@ export class AddressOwnership {
     }
     if (entry.state === state) return
     this.#set(ip, { state, announcedMs: this.#context.host.nowMs() })
-    // Gossip alone would announce now, and the earlier announcements may not have reached the clients.
+    // This node is now elected for an address that it had taken over. Announce it again, as MetalLB would at this point, in
+    // case the earlier announcements were lost.
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /** Starts to answer, unless a better candidate is on the segment although gossip calls it dead. */
+  /**
+   * Starts answering for the address. Yields it instead if a higher-ranked node is dead in gossip but still answers
+   * heartbeats.
+   */
   #succeed(
     { ip, role, ahead }: RankedAddress,
     from: string | undefined,
@@ -354,7 +380,7 @@ export class AddressOwnership {
     this.#set(ip, { state, announcedMs: host.nowMs() })
     if (from === undefined || failure === undefined) return
     const { cause, reasons } = failure
-    // If only the heartbeats are filtered, the speaker replies.
+    // Send an ARP or NDP request to the failed node. If it replies, its speaker is running and only the heartbeats are filtered.
     if (state === "covering" && cause !== "process-dead") host.resolve(ip, this.#detector.peers.get(from)?.mac)
     counts.takeovers = { ...counts.takeovers, [cause]: (counts.takeovers[cause] ?? 0) + 1 }
     host.report({ kind: "taken-over", ip, from, cause, reasons })
@@ -382,8 +408,8 @@ export class AddressOwnership {
   }
 
   /**
-   * Resolves a conflict in which this node and a peer both answer: the one with the lower precedence yields. Returns
-   * true if this node has to ask again.
+   * Resolves a conflict in which this node and a peer both answer for an address. The node with the weaker claim yields.
+   * Returns true if this node has to keep asking the peer about the address.
    */
   #contest(
     ip: Ip,

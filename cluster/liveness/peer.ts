@@ -1,7 +1,10 @@
 import type { FailureCause } from "../../protocols/heartbeat/message.ts"
 import { minAckTimeoutMs } from "./settings.ts"
 
-/** The evidence against a peer, from an unanswered ping until the next ack or the verdict. */
+/**
+ * The evidence that a peer has failed. It is collected from the first unanswered ping until the peer answers or is declared
+ * down.
+ */
 export interface PeerSuspicion {
   readonly sinceMs: number
   pings: number
@@ -10,13 +13,16 @@ export interface PeerSuspicion {
   port?: "accepts" | "refused"
   /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: FailureCause
-  /** When this node last tested its own link, for lack of a confirmation. */
+  /** When this node last tested its own link with ARP or NDP requests. It does so if no other node confirms the failure. */
   linkTestMs?: number
   /** Whether an earlier link test got no reply. */
   hasLinkTestFailed?: boolean
-  /** The monitors that have sent an alert, and can be asked for a confirmation. */
+  /** The nodes that have broadcast an alert about the peer. This node can ask them to confirm the failure. */
   monitors?: readonly MonitoredPeer[]
-  /** The verdict of another node that this node can reach. `isConfirmed`: that node has a confirmation itself. */
+  /**
+   * Another node's report that it cannot reach the peer either. `isConfirmed` is true if that node has already declared the
+   * peer down.
+   */
   confirmation?: { readonly by: string; readonly cause: FailureCause; readonly isConfirmed: boolean }
 }
 
@@ -33,28 +39,34 @@ export class MonitoredPeer {
   readonly name: string
   /** The peer's MAC. Undefined until one of its heartbeats has been seen. */
   mac: string | undefined
-  /** When any heartbeat of the peer last arrived. This shows that they are not filtered, but not that it is alive. */
+  /**
+   * When the last heartbeat from the peer arrived. It shows that heartbeats are not filtered, but only an ack proves that the
+   * peer is alive.
+   */
   lastSeenMs = -Infinity
-  /** When the peer's last hello arrived. */
+  /** When the peer's last hello (its discovery broadcast) arrived. */
   helloMs = -Infinity
   /** When this node last pinged the peer. */
   pingedMs = -Infinity
   /** Send time of the newest ping that the peer has acknowledged. */
   ackedMs = -Infinity
-  /** The number of pings since the last ack. Unlike a suspicion, this count survives an outage of this node. */
+  /** The number of pings since the peer's last ack. Unlike `suspicion.pings`, it is not reset after an outage of this node. */
   unansweredPings = 0
   /** When another node last asked this one to confirm the peer's failure. */
   queriedMs = -Infinity
   suspicion: PeerSuspicion | undefined
   failure: PeerFailure | undefined
-  /** True if the peer answers for addresses although its heartbeats do not arrive. Gossip alone then decides about it. */
+  /**
+   * True if the peer answers ARP or NDP although its heartbeats do not arrive. Then only gossip decides whether the peer is
+   * up.
+   */
   isFiltered = false
   /**
    * True if the peer's gossip port has accepted a connection, so that a refusal or a timeout is evidence of a failure.
    */
   isPortOpen = false
   nextPortProbeMs = 0
-  /** When a port probe last showed that the peer's kernel forwards traffic, even if its speaker has failed. */
+  /** When a TCP probe of the gossip port last showed that the peer's kernel is running, even if its speaker has failed. */
   kernelSeenMs = -Infinity
   /**
    * How often this node has declared the peer down, modulo 256. `remoteDownCount` is how often the peer has declared

@@ -3,11 +3,11 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { AddressOwnership } from "./ownership.ts"
 import type { SegmentContext } from "./state.ts"
 
-/** The results of the reachability check on one segment. */
+/** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ReachabilityResult {
   /** Addresses whose owner answers heartbeats but not ARP or NDP, each with the owner's name. */
   readonly addresses: ReadonlyMap<Ip, string>
-  /** Members whose replies arrive on this segment. */
+  /** The checked nodes whose ARP or NDP replies arrive on this segment. */
   readonly responsive: ReadonlySet<string>
 }
 
@@ -17,15 +17,18 @@ const reportAfterMs = 20_000
 const maxUnanswered = 1024
 
 /**
- * Finds switches that drop ARP or NDP for service addresses. Once a second, a node names one of its addresses in an ack
- * to its first monitor, which then requests it. The result is reported to users and moves no address.
+ * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node names one of its addresses in a
+ * heartbeat ack, and a peer sends an ARP or NDP request for that address. Failures are reported, but never cause a failover.
  */
 export class ReachabilityChecker {
   readonly #context: SegmentContext
   readonly #ownership: AddressOwnership
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /** The node whose addresses this node checks, and the counts of its requests. */
+  /**
+   * The peer whose addresses this node checks, with the numbers of ARP or NDP requests that were sent and that went
+   * unanswered.
+   */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -49,7 +52,10 @@ export class ReachabilityChecker {
     }
   }
 
-  /** Returns the next address that this node asks its monitor to check, if a check is due. */
+  /**
+   * Returns the next address of this node that a peer should check with an ARP or NDP request. Returns undefined if no check
+   * is due.
+   */
   takeSample(): Ip | undefined {
     const { host } = this.#context
     if (host.nowMs() < this.#nextSampleMs) return undefined
@@ -69,13 +75,14 @@ export class ReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // While other addresses answer, every second request repeats an unanswered one.
+    // Alternate between the address that the peer named and a retry of the oldest unanswered address. Skip the retries if the
+    // peer answers for no address at all.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // The checked node may no longer have the address.
+    // Ask the peer whether it still owns the unanswered address, because the address may have moved.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

@@ -24,8 +24,8 @@ export interface HeartbeatStatus {
 }
 
 /**
- * Failure detection and address ownership for one interface. It does no I/O of its own and is deterministic. After each
- * call, the host must arrange for `tick` to run at `dueMs`.
+ * Detects failed peers on one interface, and decides which addresses this node answers for. It is deterministic and does no
+ * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
  */
 export class SegmentLiveness {
   readonly #context: SegmentContext
@@ -49,7 +49,7 @@ export class SegmentLiveness {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** The addresses for which this node deviates from the election. Each read copies the sets. */
+  /** The addresses for which this node deviates from the election result. The returned sets are copies. */
   get answering(): ElectionOverrides {
     return this.#ownership.answering
   }
@@ -65,7 +65,7 @@ export class SegmentLiveness {
     return { responsive, unresponsive: silent.map(({ name }) => name) }
   }
 
-  /** Returns the counts since the last call. */
+  /** Returns the failure detection counters and resets them. */
   takeCounts(): LivenessCounts {
     const counts = { ...this.#context.counts }
     Object.assign(this.#context.counts, noLivenessCounts)
@@ -73,8 +73,8 @@ export class SegmentLiveness {
   }
 
   /**
-   * Applies election results. With `removed`, `desired.addresses` holds only the changed addresses; without it, all.
-   * `inherited` lists the addresses that the interface answered for before this instance started.
+   * Applies election results. If `removed` is set, `desired.addresses` lists only changed addresses; otherwise it lists all.
+   * `inherited` lists the addresses that the interface answered for before this actor started.
    */
   update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
@@ -93,7 +93,8 @@ export class SegmentLiveness {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // A member that heartbeats do not cover may have announced these addresses. Announce them again, as MetalLB does.
+      // If heartbeats do not work for a member whose state has changed, it may have announced this node's addresses
+      // unnoticed. Announce them again, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -105,7 +106,7 @@ export class SegmentLiveness {
     this.#detector.receive(message)
   }
 
-  /** Handles an ARP or NDP claim. The host has filtered out those of this node's other interfaces. */
+  /** Handles an ARP or NDP packet that claims an address. The caller must drop packets that this node's other interfaces sent. */
   onClaim(claim: AddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)

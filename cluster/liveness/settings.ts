@@ -1,30 +1,34 @@
 /** The number of nodes that monitor each node on a segment. */
 export const monitorsPerNode = 3
 /**
- * The time between two pings from a monitoring node. Three pings and three acks per interval make 48 frames a second.
+ * The interval between heartbeat pings to a peer. A node sends three pings and three acks per interval, or 48 frames per
+ * second.
  */
 export const heartbeatIntervalMs = 125
 /** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
 export const heartbeatFramesPerSecond = 57
 export const heartbeatBurstFrames = 12
-/** Lower bound of the ack timeout, which follows the measured round trip. */
+/** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minAckTimeoutMs = 15
-/** Number of unanswered pings that any timeout verdict requires. */
+/** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
 export const minMissedPings = 6
 /**
- * The additional wait before a silent node whose kernel may still run counts as failed. A pause of 300 ms can end 65 ms
- * late on a busy machine.
+ * The extra time before a silent peer is declared down if its speaker may only be paused. It is meant to tolerate pauses of
+ * 300 ms.
  */
 export const pauseToleranceMs = 310
 /** The additional wait before a silent node that has never been seen on the segment counts as failed. */
 export const peerDiscoveryMs = 600
-/** The maximum lateness of a timer. One that fires later shows that this node was paused itself. */
+/** If a timer fires later than this, this node assumes that its own process was paused. */
 export const maxTimerLagMs = 100
-/** Maximum duration of a hand-over, by this node's new role. A better candidate that has just started needs longer. */
+/**
+ * How long this node keeps answering for an address that it has lost, by its new role in the election. The `standby` timeout
+ * is longer, because the new owner may be a speaker that is still starting.
+ */
 export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * The longest time for which a standby answers without announcing. Gossip finds a failed speaker sooner. If it has not,
- * the heartbeats are probably filtered, and an announcement makes the owner show itself.
+ * The longest time for which a standby node answers for a failed speaker without gratuitous announcements. Gossip normally
+ * detects the failure sooner. If not, the speaker is probably running, and will react to an announcement.
  */
 export const maxUnannouncedMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */

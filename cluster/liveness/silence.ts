@@ -17,7 +17,7 @@ export interface SilenceEvidence {
   readonly wasSeen: boolean
 }
 
-/** Returns the time between two retries for a given ack timeout. */
+/** Returns the interval between repeated pings to a peer that does not answer, for a given ack timeout. */
 export const computeRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
 
@@ -39,11 +39,11 @@ export function classifySilence(evidence: SilenceEvidence): FailureCause | undef
 
 const causes: Readonly<Record<FailureCause, string>> = {
   "process-dead": "its speaker has died",
-  "node-gone": "its node is gone from the network",
+  "node-gone": "its node is unreachable on the network",
   "heartbeat-timeout": "its speaker has stopped answering heartbeats on this network",
   "not-on-segment": "its speaker has not been seen on this network",
   released: "it no longer answers for the address",
 }
 
-/** Describes why the replaced node failed, as a clause for Events and the history. */
+/** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */
 export const describeCause = (cause: FailureCause): string => causes[cause]

@@ -1,12 +1,15 @@
 import type { FailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The gossip members and the election results for one segment. MACs are strings throughout this module. */
+/** The gossip members and the election results for one layer 2 segment. */
 export interface SegmentConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
-  /** The other speakers. The array is compared by identity: a new one re-evaluates every address. */
+  /**
+   * The other speakers. Passing a different array object, even with equal content, makes the segment re-evaluate every
+   * address.
+   */
   readonly members: readonly SegmentMember[]
   readonly addresses: readonly RankedAddress[]
   /**
@@ -41,13 +44,13 @@ export interface RankedAddress {
    * longer a candidate.
    */
   readonly role: "own" | "standby" | "handing-over"
-  /** Nodes that outrank this one, best first, alive or not. */
+  /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The nodes of `ahead` that announce the address only on interfaces with other names than this one. */
+  /** The higher-ranked nodes whose L2Advertisements do not list the name of this interface. */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that would outrank this one without `sticky` claims and drains. Those travel by gossip, so other nodes
-   * may not know them yet.
+   * The nodes that rank higher than this node if node drains and the `sticky` election policy are ignored. A node whose
+   * gossip state is out of date may still use this ranking.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -59,7 +62,10 @@ export interface AddressClaim {
   readonly gratuitous: boolean
 }
 
-/** The clock and the effects of a `SegmentLiveness`. No method may call back into the segment before it returns. */
+/**
+ * The clock, network access and callbacks that a `SegmentLiveness` uses. The methods must not call the `SegmentLiveness`
+ * synchronously.
+ */
 export interface SegmentEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
@@ -68,7 +74,7 @@ export interface SegmentEnvironment {
   countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLiveness.onPortProbe`. */
   probePort(member: SegmentMember): void
-  /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all. `limited`: try again later. */
+  /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
    * Tests this node's link with ARP or NDP requests for `nodeAddress` and recently seen neighbours. Any reply advances
@@ -77,7 +83,10 @@ export interface SegmentEnvironment {
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
-  /** Returns the time of this node's next free reachability check. All its segments share one schedule. */
+  /**
+   * Reserves a time for the next check that a Service address answers ARP or NDP, and returns it. All interfaces share one
+   * schedule.
+   */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited advertisement: once, or repeated as for a new address. */
   announce(ip: Ip, mode: "burst" | "once"): void
@@ -85,7 +94,7 @@ export interface SegmentEnvironment {
   isOnLink(ip: Ip): boolean
   /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
   isNeighbor(ip: Ip): boolean
-  /** Signals that `SegmentLiveness.answering` has changed. */
+  /** Called when the set of addresses for which this node deviates from the election result has changed. */
   onAnsweringChange(): void
   onNodesChange(nodes: MonitoredNodes): void
   report(event: LivenessEvent): void
@@ -97,16 +106,19 @@ export interface MonitoredNodes {
   readonly silent: readonly string[]
 }
 
-/** Addresses for which this node deviates from the election. All sets are empty at rest. */
+/** The addresses for which this node deviates from the election result. All sets are empty in normal operation. */
 export interface ElectionOverrides {
   /** The addresses that this node answers for because all better candidates are down on this segment. */
   readonly taken: ReadonlySet<Ip>
-  /** The addresses of `taken` that are not announced, because the failed node still forwards traffic. Absent if empty. */
+  /**
+   * The addresses in `taken` that get no gratuitous announcements, because the failed node still forwards traffic. Absent if
+   * empty.
+   */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node does not answer for, although it is elected. */
   readonly yielded: ReadonlySet<Ip>
   /**
-   * The addresses that this node answers for, but does not announce, until their new owner has started. Absent if
+   * The addresses that this node still answers for, without gratuitous announcements, until their new owner starts. Absent if
    * empty.
    */
   readonly handingOver?: ReadonlySet<Ip>
@@ -117,9 +129,9 @@ export interface LivenessCounts {
   readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>
   /** The number of addresses that this node gave up to a better candidate. */
   readonly yields: number
-  /** The number of claims by other members for an address that this node keeps. */
+  /** How often another speaker has announced an address that this node holds. */
   readonly contests: number
-  /** The number of claims by hosts outside the cluster. */
+  /** How often a host outside the cluster has claimed an address of this node with ARP or NDP. */
   readonly conflicts: number
   readonly splits: number
   readonly pauses: number
@@ -147,7 +159,10 @@ export const noLivenessCounts: LivenessCounts = {
   probesMissed: 0,
 }
 
-/** A take-over, yield, hand-over or conflict, for logs, Kubernetes Events and the history. */
+/**
+ * A change of an address's owner, or a conflict over an address. It is recorded in logs, Kubernetes Events and the address
+ * history.
+ */
 export type LivenessEvent =
   | {
       readonly kind: "taken-over"
@@ -175,7 +190,8 @@ export type LivenessEvent =
       readonly answer: "defended" | "waited" | "ceased"
     }
   /**
-   * This node has stopped answering for an address that another node leads: that node has started, or the hand-over timed out.
+   * This node has stopped answering for an address, because the newly elected node has announced it or the hand-over timed
+   * out.
    */
   | {
       readonly kind: "handed-over"

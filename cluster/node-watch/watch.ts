@@ -5,17 +5,20 @@
 export interface NodeWatchSchedule {
   /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
-  /** When each node last answered. Silence counts only after a first answer, because a firewall may drop all probes. */
+  /**
+   * When each node last answered a probe. A node that has never answered is not reported, because a firewall may drop all
+   * probes.
+   */
   readonly answeredMs: ReadonlyMap<string, number>
-  /** The nodes that did not answer a thorough round of probes, and since when. */
+  /** Since when each node has been silent. A node is listed only after it has also missed the repeated and indirect probes. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  /** When the last full round of probes ended. */
+  /** When the last round ended that probed all nodes, up to `maxProbed`. */
   readonly probedAllMs: number
   /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
   readonly responsive: ReadonlySet<string>
 }
 
-/** The next round of probes. */
+/** The plan for the next round of probes that check whether other nodes are alive. */
 export interface ProbeRound {
   readonly nodes: readonly string[]
   /** If true, each node is probed twice, on several ports, and through other speakers. */
@@ -23,7 +26,7 @@ export interface ProbeRound {
   readonly inMs: number
 }
 
-/** The results of a round of probes. */
+/** The nodes that answered a round of probes, and the timing of that round. */
 export interface ProbeRoundResult {
   readonly probeRound: ProbeRound
   readonly answered: ReadonlySet<string>
@@ -31,7 +34,7 @@ export interface ProbeRoundResult {
   readonly nowMs: number
 }
 
-/** The result of a thorough round of probes, as reported to the controller. */
+/** The nodes that did and did not answer a round of probes, as reported to the controller. */
 export interface NodeSilence {
   /** Duration of the silence by node. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
@@ -48,14 +51,17 @@ export const nodeProbeTimeoutMs = 250
 const watchedNodes = 3
 /** The maximum number of nodes in a round of probes. This sample is enough to recognise a partition. */
 const maxProbed = 32
-/** The time between routine rounds, per probed node. It limits routine probes to four a second. */
+/**
+ * The delay between routine rounds of probes is this time multiplied by the number of nodes, which allows four probes per
+ * second.
+ */
 const perNodeMs = 250
 /** Probe interval for a node that answers heartbeats. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * The duration and pause of the quick rounds after a node goes silent. They last as long as an etcd election can delay
- * reports, because the controller accepts a late report only when it is repeated.
+ * After a node goes silent, it is probed every `pauseMs` for `forMs`. An etcd leader election can delay reports for that
+ * long, and the controller accepts a delayed report only if a newer one confirms it.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
@@ -63,7 +69,10 @@ const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
 /** The interval of full rounds of probes, which include nodes that have never answered. */
 const fullRoundIntervalMs = 60_000
-/** The maximum lateness of a round of probes. One that ends later is discarded, because this process was paused. */
+/**
+ * If a round of probes ends more than this after its timeout, this process was probably paused, and missing answers are
+ * ignored.
+ */
 const maxLatenessMs = 100
 
 /** The state before any node is known. */
@@ -76,8 +85,8 @@ export const initialNodeWatch: NodeWatchSchedule = {
 }
 
 /**
- * Updates the node list. `nodes` are the nodes to probe. Earlier answers are kept for all `existing` nodes, so that a
- * node that recovers and fails again before its next probe is still reported.
+ * Sets the nodes to probe. The time of the last answer is kept for all `existing` nodes, so that a node that recovers and
+ * fails again before its next probe is still reported.
  */
 export function withWatchedNodes(
   watch: NodeWatchSchedule,
@@ -103,7 +112,7 @@ export function withWatchedNodes(
   }
 }
 
-/** Applies the state of layer 2 heartbeats. A node that has just stopped answering starts a thorough round at once. */
+/** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
 export function applyHeartbeats(
   before: NodeWatchSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
@@ -120,7 +129,7 @@ const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
   inMs: 0,
 })
 
-/** Returns the nodes to probe next, and the delay. */
+/** Returns the nodes to probe next, and the delay until those probes are due. */
 export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
   const all = others.slice(0, maxProbed)
@@ -140,7 +149,10 @@ export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRo
   return { nodes, isThorough: false, inMs: atMs - nowMs }
 }
 
-/** Applies the results of a round. If `silence` is returned, it must be reported now. */
+/**
+ * Records the results of a round of probes and plans the next round. The caller must report a returned `silence` to the
+ * controller.
+ */
 export function applyProbeResults(
   before: NodeWatchSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: ProbeRoundResult,
@@ -153,7 +165,8 @@ export function applyProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // Only a thorough round that ended in time is reported, so a newly silent node starts one at once.
+    // The result of a routine or late round is not reliable enough to report. If a node was newly silent, start a thorough
+    // round now.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planProbeRound(watch, nowMs) }
   }

@@ -6,19 +6,16 @@ export interface Broadcast {
   readonly key: string
   readonly bytes: Uint8Array
   readonly transmits: number
-  /** The position of the broadcast in the order of queueing. */
+  /** A sequence number that increases with each queued broadcast. */
   readonly order: number
-  /** True for this node's leave message. The leave completes when it has been sent. */
+  /** True if the broadcast announces that this node leaves the gossip cluster. The leave completes when it has been sent. */
   readonly isLeave: boolean
   /** True if the message declares another node suspect or dead. */
   readonly isAccusation: boolean
 }
 
 const LENGTH_BYTES = 2
-/**
- * The maximum number of broadcasts in a compound message. One of its 255 parts is the message on which they are
- * piggybacked.
- */
+/** The maximum number of broadcasts in a compound message. It has 255 parts, one of which is the main message. */
 const MAX_PARTS = memberlistLimits.compoundParts - 1
 
 export interface BroadcastBatch {
@@ -29,8 +26,8 @@ export interface BroadcastBatch {
 }
 
 /**
- * Takes the broadcasts that fit into a packet, each at most once. They are ordered by fewest transmissions, then longest, then
- * newest.
+ * Takes the queued broadcasts that fit into a packet, each at most once. Those that were sent least often come first, then
+ * the longest, then the newest.
  */
 export function takeBroadcasts(queue: readonly Broadcast[], budgetBytes: number, limit: number): BroadcastBatch {
   const ordered = [...queue].sort(

@@ -11,7 +11,7 @@ export interface SuspicionTimeoutRange {
  */
 export function computeSuspicionTimeoutRange(settings: SwimSettings, nodes: number): SuspicionTimeoutRange {
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, nodes))) * 1000) / 1000
-  // Round so that 4 · 1.041 · 1000 is exactly 4164.
+  // Round away floating-point errors, so that 4 · 1.041 · 1000 is exactly 4164.
   const minMs = Math.round(settings.suspicionMult * scale * 1000) * (settings.probeIntervalMs / 1000)
   return { minMs, maxMs: minMs * settings.suspicionMaxTimeoutMult }
 }
@@ -22,7 +22,10 @@ export function computeExpectedConfirmations(settings: SwimSettings, nodes: numb
   return nodes - 2 < wanted ? 0 : wanted
 }
 
-/** Returns the remaining suspicion time after `confirmations` of `k`. It can be negative. */
+/**
+ * Returns the time until a suspected node is declared dead, given `confirmations` of the `k` expected ones. It can be
+ * negative.
+ */
 export function computeRemainingSuspicionMs(
   confirmations: number,
   k: number,

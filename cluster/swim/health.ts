@@ -1,6 +1,9 @@
 import type { StepContext } from "./step-context.ts"
 
-/** Adjusts the local health score (Lifeguard). A higher score lengthens this node's probe deadlines. */
+/**
+ * Adjusts this node's health score, as in memberlist's Lifeguard extension. A higher score is worse, and lengthens probe
+ * timeouts.
+ */
 export function adjustHealthScore(context: StepContext, delta: number): void {
   const maxScore = context.draft.settings.awarenessMaxMultiplier - 1
   context.draft.score = Math.min(maxScore, Math.max(0, context.draft.score + delta))

@@ -1,24 +1,30 @@
 import type { IncarnationBudget, SwimNode, SwimState } from "./state.ts"
 
 /**
- * An incarnation is a node's 32-bit counter, which it raises to refute suspicion. A forged message with the maximum
- * value could never be refuted, so only incarnations that the node could have reached are accepted.
+ * An incarnation number is a node's 32-bit counter, which the node raises to refute a suspicion. A forged message with the
+ * maximum value could never be refuted, so only numbers that the node could have reached are accepted.
  */
 
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxIncarnation = 0xffff_0000
-/** The highest incarnation accepted for a new node, or for this node after a restart. */
+/**
+ * The highest incarnation number that is accepted for a node whose previous number is unknown, including this node after a
+ * restart.
+ */
 const maxInitialIncarnation = 0x8000_0000
-/** The accepted growth of a node's incarnation per second. At this rate, half of the counter lasts eight months. */
+/** The maximum accepted growth of a node's incarnation number per second. At this rate, 2³¹ increments take eight months. */
 const perSecond = 100
 const burst = 1000
-/** The number of incarnations that this node keeps as headroom, so that other members accept its refutation. */
+/**
+ * This node accepts a lower incarnation number about itself than other members do, by this margin. They thus still accept the
+ * higher number with which it refutes a suspicion.
+ */
 const reserve = 500
 
 const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
-/** Returns the node's remaining budget after its incarnation has risen to `incarnation`. */
+/** Returns how much further the node's incarnation number may rise, after it has risen to `incarnation`. */
 export function spendIncarnationBudget(
   known: SwimNode | undefined,
   incarnation: number,
@@ -31,8 +37,8 @@ export function spendIncarnationBudget(
 }
 
 /**
- * Returns the highest acceptable incarnation of a node. `isVerified` is true for a message on a stream that this node opened, either
- * to the node in question or, for this node's own incarnation, to a configured peer.
+ * Returns the highest incarnation number that is plausible for a node. `isVerified` is true if the number comes from a
+ * trusted TCP connection that this node opened: to the node itself or, for this node's own number, to a configured peer.
  */
 export function computeMaxIncarnation(
   { name: self }: Pick<SwimState, "name">,

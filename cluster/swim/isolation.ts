@@ -3,8 +3,9 @@ import { getNodeEndpoint, isMember } from "./state.ts"
 import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
 
 /**
- * An isolated node suspects all members. In memberlist it spreads these suspicions when it reconnects, which moves
- * addresses away from healthy nodes. Here it drops the queued ones and extends the suspicion timeouts.
+ * A node that is cut off from the network suspects all members. In memberlist, it gossips these suspicions when it
+ * reconnects, which moves addresses away from healthy nodes. Troupe instead drops the queued suspicions and extends their
+ * timeouts.
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */

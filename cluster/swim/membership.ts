@@ -43,7 +43,8 @@ export function onAlive(
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving !== "no") return
   const { addr, vsn = new Uint8Array() } = message
-  // Never forward an invalid version list. A short one crashes memberlist 0.5.1, and an empty one breaks its later push/pulls.
+  // Reject a protocol version list (`vsn`) of the wrong length, so that it is never gossiped. A short list crashes memberlist
+  // 0.5.1, and an empty list breaks its later state exchanges.
   if (vsn.length !== memberlistVersionBytes.length) return rejectMessage(context, "bad-versions", message.node)
   if (addr === undefined || formatNodeAddress(addr) === "") return rejectMessage(context, "bad-address", message.node)
   if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
@@ -117,13 +118,13 @@ function isPlausible(
 ): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
-  // A compressed packet can hold a name of a megabyte, which would be stored and gossiped.
+  // Limit the length of node names. A compressed packet could otherwise inject a megabyte-long name that all members store.
   if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistLimits.nameLength) {
     rejectMessage(context, "name-too-long", node)
     return false
   }
   if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
-  const detail = `${message.kind} message for ${node} has the implausible incarnation ${incarnation}`
+  const detail = `${message.kind} message for ${node} has the implausibly high incarnation number ${incarnation}`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
 }
@@ -156,7 +157,7 @@ export function mergeRemoteState(context: StepContext, nodes: readonly PushPullN
   }
 }
 
-/** Refutes a message about this node with a higher incarnation. */
+/** Refutes a message about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation number. */
 function refute(context: StepContext, self: SwimNode, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
@@ -166,7 +167,7 @@ function refute(context: StepContext, self: SwimNode, accusation: number): void 
   adjustHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // As in memberlist, the key is the address, so other queued messages about this node are kept.
+  // As in memberlist, queue the broadcast under the node's address instead of its name, so that it replaces no other message.
   broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -185,12 +186,15 @@ export function broadcastAlive(context: StepContext): void {
   )
 }
 
-/** Leaves after the incarnations are exhausted, and rejoins at 1 once the other members have reaped this node. */
+/**
+ * Leaves the gossip cluster because the incarnation number has reached its maximum. Rejoins with incarnation 1 after the
+ * other members have forgotten this node.
+ */
 function leaveTemporarily(context: StepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
-  // Members reap dead nodes after each full probe round.
+  // Stay away for a full round of probes too, because members remove dead nodes only at the end of a round.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
   rejectMessage(
     context,

@@ -71,7 +71,7 @@ function probe(context: StepContext, target: SwimNode): void {
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
   const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
-    // Send the suspicion along, so that the node can refute it.
+    // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
     const accusation: SuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
     context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, hasChecksum: supportsChecksum(target) })
@@ -124,7 +124,8 @@ export function onProbeDeadline(context: StepContext): void {
   // The timer fired late, so this process was paused. Do not suspect the target.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onSuspect(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // Missing nacks raise the health score, because they suggest a problem with this node's own network.
+  // If the members that were asked to relay the ping sent no nack, this node's own network may be at fault. Worsen its health
+  // score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
@@ -189,7 +190,7 @@ export function onIndirectPing(context: StepContext, request: IndirectPing, from
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
   sendWithGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
-  // Send the nack early, because the requester's own deadline expires at about the full timeout.
+  // Send the nack (the report that the target has not answered) before the timeout, so that it reaches the requester in time.
   setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
@@ -211,8 +212,5 @@ function getReplyEndpoint({ sourceAddr, sourcePort }: Ping | IndirectPing, from:
 }
 
 const getMaxProtocolVersion = (node: SwimNode): number => node.vsn[1] ?? 0
-/**
- * Returns true if the node understands protocol version 5. Packets to it then carry a checksum where memberlist would
- * send one.
- */
+/** Returns true if the node supports memberlist protocol version 5, which added checksums to UDP packets. */
 export const supportsChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5

@@ -1,4 +1,4 @@
-/** memberlist's configuration, with units added to the names. */
+/** The settings of the gossip protocol. They correspond to memberlist's configuration, with units added to the names. */
 export interface SwimSettings {
   /** The interval between probes. Each probe checks one member. */
   readonly probeIntervalMs: number
@@ -13,7 +13,7 @@ export interface SwimSettings {
    */
   readonly suspicionMult: number
   readonly suspicionMaxTimeoutMult: number
-  /** The exclusive upper bound of the health score. A probe takes (score + 1) intervals. */
+  /** The exclusive upper bound of this node's health score. Each probe may take the probe interval multiplied by (score + 1). */
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number

@@ -12,7 +12,7 @@ export interface GossipEndpoint {
   readonly port: number
 }
 
-/** An endpoint whose address has been checked. */
+/** A gossip endpoint whose address is known to be a valid IP address. */
 export interface IpEndpoint extends GossipEndpoint {
   readonly address: Ip
 }
@@ -23,7 +23,7 @@ export interface RandomSource {
   u32(): number
 }
 
-/** An entry of the member table. `addr`, `meta` and `vsn` are forwarded unchanged. */
+/** An entry of the gossip member list. The address, metadata and version bytes (`addr`, `meta`, `vsn`) are gossiped unchanged. */
 export interface SwimNode {
   readonly name: string
   readonly addr: Uint8Array
@@ -42,13 +42,13 @@ export interface SwimSuspicion {
   readonly maxMs: number
   readonly dueMs: number
   /**
-   * The number of confirmations that reduce the suspicion timeout to its minimum. With 0, it is the minimum from the
-   * start.
+   * The number of confirmations by other members at which the suspicion timeout reaches its minimum. With 0, the timeout
+   * starts at its minimum.
    */
   readonly k: number
   /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
-  /** The node's `changedMs` when the suspicion began. If its entry has changed since, the suspicion is obsolete. */
+  /** The value of the node's `changedMs` when the suspicion began. If that value has changed since, the suspicion is obsolete. */
   readonly changedMs: number
 }
 
@@ -88,7 +88,7 @@ export interface SwimConfig {
   readonly name: string
   readonly advertise: IpEndpoint
   readonly settings: SwimSettings
-  /** Bytes that encryption and the label add to each packet. */
+  /** The number of bytes that encryption and the memberlist label add to each packet. */
   readonly overheadBytes: number
   /** This node's metadata. MetalLB's speakers have none. */
   readonly meta?: Uint8Array | undefined
@@ -101,7 +101,7 @@ export interface SwimState extends SwimConfig {
   readonly ringIndex: number
   readonly incarnation: number
   readonly seqNo: number
-  /** The local health score (Lifeguard). 0 is healthy. */
+  /** This node's health score, as in memberlist's Lifeguard extension. 0 is healthy, and higher is worse. */
   readonly score: number
   /** The progress of a leave. It is `away` while the node has left temporarily to reset its incarnation. */
   readonly leaving: "no" | "in-progress" | "done" | "away"
@@ -119,10 +119,10 @@ export interface SwimState extends SwimConfig {
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
   readonly relays: ReadonlyMap<number, PingRelay>
-  /** The IDs of pending verifications, by ping sequence number. */
+  /** The IDs of pending `verify` requests, which check whether a node responds, by the sequence number of their ping. */
   readonly verifications: ReadonlyMap<number, string>
   readonly exchanges: ReadonlyMap<string, StreamPurpose>
-  /** The earliest time for the next `requestCatchUpSync`. */
+  /** The earliest time at which this node may start another state exchange with a node that was considered dead. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipEndpoint[]
@@ -135,21 +135,21 @@ export type SwimEvent =
   | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: GossipEndpoint }
   /** A request on an inbound stream. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: StreamMessage }
-  /** The result of a stream that an `open` effect started. */
+  /** The reply on a TCP connection that this node opened with an `open` effect. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: StreamMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly GossipEndpoint[] }
   /** Replaces this node's metadata. */
   | { readonly kind: "meta"; readonly meta: Uint8Array }
-  /** Starts a push/pull with the node. */
+  /** Starts a push/pull (full state exchange) with the node. */
   | { readonly kind: "sync"; readonly node: string }
-  /** Checks whether the node responds. The result is an effect with the same `id`. */
+  /** Asks the state machine to check whether the node responds. It answers with a `verified` effect that has the same `id`. */
   | {
       readonly kind: "verify"
       readonly id: string
       readonly node: string
-      /** The address to use if the node is not in the table. */
+      /** The address to ping if the node is no longer in the gossip member list. */
       readonly at?: IpEndpoint
       readonly timeoutMs: number
     }
@@ -168,7 +168,7 @@ export type GossipRejection =
   | "unexpected-message"
   /** The incarnation is higher than the node can have reached. See `incarnations.ts`. */
   | "incarnation-too-high"
-  /** This node's incarnation has reached the maximum. It has to leave and rejoin at 1. */
+  /** This node's incarnation number has reached its maximum. The node has to leave, and rejoin with incarnation 1. */
   | "incarnations-used-up"
 
 export type SwimEffect =
@@ -188,7 +188,7 @@ export type SwimEffect =
   | { readonly kind: "member-event"; readonly event: "join" | "leave" | "update" | "conflict"; readonly node: SwimNode }
   /** The member list has changed. */
   | { readonly kind: "members-changed" }
-  /** A join was attempted with every missing peer. */
+  /** A round of join attempts has ended. It tried every expected peer that was not a member. */
   | {
       readonly kind: "join-ended"
       readonly expected: number
@@ -204,7 +204,10 @@ export type SwimEffect =
 
 export const swimLimits = {
   nodes: maxRingSize,
-  /** Maximum number of members beyond twice the configured peers. Without encryption, names can be forged. */
+  /**
+   * The member list holds at most twice the number of configured peers plus this many nodes. Without encryption, anyone can
+   * add nodes.
+   */
   unknownMembers: 1024,
   relays: 1024,
   verifications: 1024,

@@ -35,7 +35,10 @@ type Draft = Omit<
   exchanges: Map<string, StreamPurpose>
 }
 
-/** The working copy of the state and the collected effects of one step. */
+/**
+ * The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects collected so
+ * far.
+ */
 export interface StepContext {
   readonly draft: Draft
   readonly effects: SwimEffect[]
@@ -61,7 +64,7 @@ export function getOwnAddress(context: StepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
-/** Returns the source fields of a ping. */
+/** Returns this node's address, port and name, as the source fields of a ping. */
 export function getPingSource(context: StepContext): Pick<Ping, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
   return { sourceAddr: getOwnAddress(context), sourcePort: advertise.port, sourceNode: name }
@@ -100,7 +103,7 @@ export function sendWithGossip(context: StepContext, to: GossipEndpoint, message
   context.effects.push({ kind: "send", to, payload: encodeCompound(parts), hasChecksum: false })
 }
 
-/** Takes the broadcasts that fit beside `usedBytes` and a compound header. */
+/** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
 export function takePendingBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
@@ -139,7 +142,7 @@ export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
 export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/** A cache of each node's push/pull entry, so that tables can be compared by identity. */
+/** Caches the push/pull entry of each node, so that an unchanged member list can be recognized by object identity. */
 const entries = new WeakMap<SwimNode, PushPullNode>()
 function toPushPullNode(node: SwimNode): PushPullNode {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -108,7 +108,8 @@ export function step(
 /** Starts a push/pull with nodes that were considered dead and that gossip now shows to be alive. */
 function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
   for (const effect of context.effects) {
-    // Only the node itself can confirm such a high incarnation.
+    // Fetch the state directly from the node, because an implausibly high incarnation number is accepted only from the node
+    // itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
       requestCatchUpSync(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
@@ -158,7 +159,7 @@ function onMessage(context: StepContext, message: PacketMessage, from: GossipEnd
   }
 }
 
-/** Timer handlers by the part of the name before the slash. The rest is passed as the argument. */
+/** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
 const timers: Readonly<Record<string, (context: StepContext, nodeName: string) => void>> = {
   probe: onProbeTick,
   "probe-timeout": onProbeTimeout,
@@ -180,7 +181,7 @@ function onTimer(context: StepContext, timer: string): void {
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
-/** Sets the gossip timer if broadcasts are queued. Without any, no timer runs, which saves wake-ups. */
+/** Starts the gossip timer if broadcasts are queued. The timer does not run while the queue is empty, which saves wake-ups. */
 function scheduleGossip(context: StepContext): void {
   const { draft, nowMs } = context
   if (draft.isGossiping || draft.queue.length === 0) return

@@ -15,7 +15,7 @@ export function onSyncTick(context: StepContext): void {
   if (partner) exchangeTables(context, partner)
 }
 
-/** Starts a push/pull with the node now. */
+/** Starts a push/pull (full state exchange) with the node now. */
 export function syncWith(context: StepContext, name: string): void {
   const node = context.draft.nodes.get(name)
   if (node && isMember(node) && name !== context.draft.name) exchangeTables(context, node)
@@ -26,8 +26,8 @@ const catchUpMembers = 8
 const catchUpEveryMs = 1000
 
 /**
- * Starts a rate-limited push/pull with a node that was considered dead, because both sides have probably missed
- * updates.
+ * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
+ * updates. These exchanges are rate-limited.
  */
 export function requestCatchUpSync(context: StepContext, name: string): void {
   const { draft, nowMs, random } = context
@@ -68,7 +68,7 @@ export function onStreamRequest(context: StepContext, exchange: string, message:
   } else {
     context.effects.push({ kind: "close", exchange })
     if (message.kind === "ping")
-      rejectMessage(context, "not-for-me", `received a stream ping for another node (${message.node})`)
+      rejectMessage(context, "not-for-me", `received a TCP gossip ping for another node (${message.node})`)
   }
 }
 
@@ -94,8 +94,8 @@ export function onStreamReply(
 }
 
 /**
- * Merges remote state, or returns an error message and merges nothing. `remote` is set if this node initiated the
- * exchange.
+ * Merges another node's member list. If the protocol versions are incompatible, returns an error message and merges nothing.
+ * `remote` is set if this node started the exchange.
  */
 function mergeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): string | undefined {
   const error = checkVersions(context, nodes)
@@ -136,7 +136,7 @@ export function setPeers(context: StepContext, peers: readonly GossipEndpoint[])
   draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
   if (!draft.round) return runJoinRound(context)
-  // Add new peers to the current round, because the next may be a minute away.
+  // Add new peers to the running round of join attempts, because the next round may be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
   advanceRound(context, { ...draft.round, waiting: [...waiting, ...added], expected: expected + added.length })
@@ -148,7 +148,7 @@ const ROUND_MS = 60_000
 
 export function runJoinRound(context: StepContext): void {
   const { draft } = context
-  // Retry after the temporary leave.
+  // This node has left temporarily to reset its incarnation number. Try to join again later.
   if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
@@ -173,7 +173,7 @@ function advanceRound(context: StepContext, round: JoinRound): void {
     if (!peer) break
     waiting = rest
     if (!stillMissing.has(toEndpointKey(peer))) {
-      // The peer has become a member meanwhile, or was removed.
+      // No join is needed: the peer has become a member in the meantime, or is no longer expected.
       joined++
       continue
     }

@@ -6,14 +6,14 @@ import { takeNextSeqNo, pickRandom, sendWithGossip, setTimer, getPingSource, typ
 type Target = Pick<SwimNode, "addr" | "port">
 
 /**
- * The last part of a verification's timeout. It lets a busy thread, which runs timers before it reads sockets, read a
- * pending ack.
+ * A short grace period at the end of the timeout of a `verify` request. Timers run before sockets are read, so a busy thread
+ * needs this time to read an ack that has already arrived.
  */
 const readMs = 5
 
 /**
- * Checks whether a node responds now, by sending direct and indirect pings at once. Does not affect membership. `at`
- * allows pinging a node that was reaped.
+ * Checks whether a node responds now, by sending direct and indirect pings at once. The result does not affect membership.
+ * `at` is the address to ping if the node is no longer in the member list.
  */
 export function verifyMember(
   context: StepContext,
@@ -45,7 +45,7 @@ export function verifyMember(
   setTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
-/** Completes a verification. Returns false if the sequence number belongs to none. */
+/** Reports a node as alive if the ack belongs to a pending `verify` request. Returns false if it does not. */
 export function onVerifyAck(context: StepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
@@ -54,7 +54,7 @@ export function onVerifyAck(context: StepContext, seqNo: number): boolean {
   return true
 }
 
-/** Starts the last `readMs` of the timeout, because an ack may still be in the socket buffer. */
+/** Starts the final grace period (`readMs`) of a `verify` request, because the ack may still be in the socket buffer. */
 export function onVerifyTimer(context: StepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
 }

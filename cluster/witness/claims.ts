@@ -6,7 +6,10 @@ import type { WitnessResponse, WitnessClaim } from "./messages.ts"
  */
 const splitAfterMs = 3000
 
-/** Returns the highest-ranking conflicting claim, or undefined if none has overlapped long enough. */
+/**
+ * Returns another node's claim that conflicts with this node's claim to an address, or undefined. Claims conflict if they
+ * have overlapped for `splitAfterMs`. If there are several, the winning claim is returned.
+ */
 export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
   return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
@@ -16,8 +19,8 @@ const computeOverlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
- * Returns true if the first claim wins: by the higher epoch, or by node name on a tie, which occurs after the store has lost its
- * data. Both nodes compute the same result.
+ * Returns true if claim `a` to an address wins over claim `b`. The higher epoch wins. Epochs can be equal after the witness
+ * store has lost its data; the lower node name then wins.
  */
 export const outranksClaim = (
   a: Pick<WitnessClaim, "epoch" | "node">,

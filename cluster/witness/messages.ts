@@ -1,8 +1,8 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * An external store of address claims, reached over a network other than the announced one. Each new claim increments
- * the address's epoch, and claims expire unless renewed. All times use the store's clock.
+ * The split-brain witness: an external store in which each node records the addresses that it announces. It is reached over a
+ * separate network. Each new claim increments the address's epoch, and expires unless renewed. Times use the store's clock.
  */
 export interface WitnessStore {
   /** The store's address for display, without the password. */
@@ -22,7 +22,7 @@ export interface ClaimingNode {
   readonly ttlMs: number
 }
 
-/** One operation on one address at the witness. */
+/** A request to the split-brain witness to claim, watch or release one address. */
 export interface WitnessRequest {
   readonly ip: string
   /**
@@ -35,11 +35,11 @@ export interface WitnessRequest {
     | { readonly kind: "release" }
 }
 
-/** The claims on one address after a request. */
+/** The split-brain witness's response to a request: the nodes that now claim the address. */
 export interface WitnessResponse {
-  /** This node's claim. Set in the response to a claim. */
+  /** This node's claim to the address. Set only if the request was a `claim`. */
   readonly own?: WitnessClaim
-  /** A limited number of unexpired claims of other nodes. */
+  /** The unexpired claims of other nodes to the address. The witness store limits their number. */
   readonly others: readonly WitnessClaim[]
 }
 
@@ -54,7 +54,10 @@ export interface WitnessClaim {
 
 /** Messages to the witness actor. */
 export type WitnessCommand =
-  /** Sets all addresses that this node announces, and all that it has yielded because of the witness. */
+  /**
+   * Sets the addresses that this node announces (`claim`), and those it has given up because the witness showed a conflict
+   * (`watch`).
+   */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]
@@ -68,13 +71,13 @@ export type WitnessCommand =
 export interface WitnessReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
-  /** Whether the store is reachable. Undefined before the first exchange. */
+  /** Whether the witness store is reachable. Undefined until the first request has completed. */
   readonly up: boolean | undefined
   /** The number of addresses that this node claims. */
   readonly claims: number
-  /** The number of addresses that are not claimed because they exceed the limit. */
+  /** The number of announced addresses that are not recorded in the witness store, because they exceed the limit per node. */
   readonly unclaimed: number
-  /** Addresses that another node has claimed for some time while this node claims or watches them. */
+  /** The addresses that another node has claimed in the witness store for some time, while this node claims or watches them. */
   readonly conflicts: readonly WitnessConflict[]
   readonly counts: WitnessCounts
 }
@@ -85,12 +88,12 @@ export interface WitnessConflict {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
-  /** The epoch of this node's claim. Absent if it only watches the address. */
+  /** The epoch (generation number) of this node's own claim to the address. Absent if this node has given the address up. */
   readonly ownEpoch?: number
 }
 
 export interface WitnessCounts {
-  /** The number of failed exchanges with the witness. */
+  /** The number of failed requests to the split-brain witness. */
   readonly failures: number
   /** The number of detected split brains. */
   readonly splits: number

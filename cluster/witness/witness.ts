@@ -22,7 +22,7 @@ export interface WitnessConfig {
 const renewEveryMs = 1000
 /** How long a claim lasts without renewal. */
 const ttlMs = 5000
-/** The timeout of an exchange. A later response is ignored. */
+/** The timeout of a request to the witness store. A later response is ignored. */
 const exchangeTimeoutMs = 2000
 /** The maximum back-off. The delay doubles with each consecutive failure. */
 const maxBackoffMs = 15_000
@@ -39,12 +39,15 @@ type Announced = Omit<Extract<WitnessCommand, { readonly kind: "announced" }>, "
 interface WitnessState {
   readonly config: WitnessConfig
   readonly announced: Announced
-  /** The epoch of each address that this node claims. */
+  /** The epoch (generation number) of this node's claim to each address, as assigned by the witness store. */
   readonly epochs: ReadonlyMap<string, number>
   /** Addresses whose claims must be released, because this node no longer announces them. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
-  /** True if the addresses changed during the current exchange, so that another follows at once. */
+  /**
+   * True if the announced addresses changed while a request to the witness was pending. Another request then follows
+   * immediately.
+   */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -57,8 +60,8 @@ interface WitnessState {
 type Self = Context<WitnessMessage>
 
 /**
- * Claims this node's addresses in an external store, and reports conflicting claims to the announcer. Announcements
- * never wait for it, and an unreachable store only causes a warning.
+ * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
+ * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
  */
 export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = {
   kind: "witness",
@@ -117,7 +120,7 @@ function buildRequests({ announced, epochs, released }: WitnessState): readonly 
   return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
 }
 
-/** Starts an exchange, or defers it during another exchange or a backoff. */
+/** Sends this node's claims to the witness store. Postpones that while another request is pending, or during a back-off. */
 function exchange(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight !== undefined || state.failuresInARow > 0) return { ...state, isDirty: true }
   return startExchange(state, context)
@@ -138,7 +141,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   return { ...state, exchanges: number, inFlight: { exchange: number, requests }, isDirty: false }
 }
 
-/** Times out the running exchange, or starts the next one. */
+/** Fails the pending request to the witness store with a timeout. If none is pending, sends the next request. */
 function onTimer(state: WitnessState, context: Self): WitnessState {
   if (state.inFlight === undefined) return startExchange(state, context)
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
@@ -154,7 +157,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
     const answer = answers[i]
     if (answer === undefined) continue
     const { own } = answer
-    // Changes during this exchange are sent in the next one.
+    // The announced addresses may have changed while the request was pending. The next request sends those changes.
     if (operation.kind === "release") released.delete(ip)
     if (operation.kind === "claim" && own !== undefined) {
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
@@ -166,7 +169,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
   }
   if (state.up === false)
-    context.log.info("the witness is reachable again", { op: "witness", witness: config.store.displayUrl })
+    context.log.info("the split-brain witness is reachable again", { op: "witness", witness: config.store.displayUrl })
   const fresh = conflicts.filter(({ ip, ownEpoch }) => ownEpoch !== undefined && !isKnown(state.conflicts, ip))
   for (const { ip, node, macs, epoch, ownEpoch } of fresh) {
     context.log.error("split brain: the witness reports that another node announces an address of this node", {
@@ -189,7 +192,10 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
 const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
-/** Handles a failed exchange. No address is withdrawn, and known conflicts are kept until their claims would have expired. */
+/**
+ * Handles a failed request to the witness store. This node keeps announcing its addresses. Known conflicts are kept until the
+ * claims in the store would have expired.
+ */
 function onFailure(state: WitnessState, reason: string, context: Self): WitnessState {
   const { config } = state
   const failuresInARow = Math.min(30, state.failuresInARow + 1)
@@ -198,7 +204,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
-    context.log.warn("the witness is unreachable; announcements continue without it", fields)
+    context.log.warn("the split-brain witness is unreachable; announcements continue without it", fields)
   }
   const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }

@@ -9,7 +9,7 @@ export const bfdProfileSchema = objectField("Timers and options of the BFD sessi
   echoInterval: rangeField(10, 60_000, "Smallest interval between received echo packets, in milliseconds."),
   echoMode: booleanField("Use the echo function (RFC 5880 §6.4)."),
   minimumTtl: rangeField(1, 254, "Smallest TTL to accept; multihop sessions only."),
-  passiveMode: booleanField("Wait for the peer to start the session."),
+  passiveMode: booleanField("If true, the node waits for the peer to start the BFD session."),
   receiveInterval: rangeField(10, 60_000, "Smallest interval between received control packets, in milliseconds."),
   transmitInterval: rangeField(10, 60_000, "Smallest interval between sent control packets, in milliseconds."),
 })

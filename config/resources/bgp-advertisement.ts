@@ -30,10 +30,10 @@ export const bgpAdvertisementSchema = objectField(
     ),
     ...poolSelectionFields,
     localPref: integerField({ format: "int32", description: "LOCAL_PREF of the routes; only iBGP peers see it." }),
-    nodeSelectors: selectorListField("Nodes that announce. Empty: all nodes."),
-    peers: arrayField(stringField(), "BGPPeer names to announce to. Empty: all peers."),
+    nodeSelectors: selectorListField("Selects the nodes that announce. If empty, all nodes do."),
+    peers: arrayField(stringField(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),
     serviceSelectors: selectorListField(
-      "Announce only Services whose labels match any of these. Needs the default aggregation lengths.",
+      "Only Services that match one of these label selectors are announced. Requires the default aggregation lengths.",
     ),
   },
 )

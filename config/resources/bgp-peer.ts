@@ -29,7 +29,8 @@ export const bgpPeerSchema = objectField(
     }),
     dynamicASN: enumField({
       enum: ["internal", "external"],
-      description: "Instead of peerASN: accept any AS number equal to myASN (internal) or different (external).",
+      description:
+        "Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.",
     }),
     ebgpMultiHop: booleanField("The peer is more than one hop away."),
     enableGracefulRestart: booleanField({
@@ -39,11 +40,11 @@ export const bgpPeerSchema = objectField(
       ],
     }),
     holdTime: stringField("BGP hold time to offer (RFC 4271), as a duration such as 90s."),
-    interface: stringField("Instead of peerAddress: peer over this interface of the node, unnumbered (RFC 8950)."),
+    interface: stringField("The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress."),
     keepaliveTime: stringField("BGP keepalive interval, as a duration such as 30s."),
     localASN: asnField("AS number to show to this peer instead of myASN.", 1),
     myASN: asnField("Local AS number."),
-    nodeSelectors: selectorListField("Nodes that open the session. Empty: all nodes."),
+    nodeSelectors: selectorListField("Selects the nodes that connect to this peer. If empty, all nodes do."),
     password: stringField("TCP MD5 password (RFC 2385)."),
     passwordSecret: objectField(
       {
@@ -52,7 +53,7 @@ export const bgpPeerSchema = objectField(
       },
       {
         name: stringField("Name of the Secret."),
-        namespace: stringField("Ignored: the Secret is read from the namespace this peer is in."),
+        namespace: stringField("This field is ignored. The Secret is read from the namespace of the BGPPeer."),
       },
     ),
     peerASN: asnField("AS number of the peer."),

@@ -5,11 +5,11 @@ import type { TypedSchema } from "./schema.ts"
 export interface SchemaProblem {
   /** The field, such as `spec.addresses[0]`. */
   readonly path: string
-  /** The message that follows the path: `must be a string`. */
+  /** The violated constraint, as the text that follows the field path in an error message, such as `must be a string`. */
   readonly rule: string
 }
 
-/** The maximum number of reported problems. A list may have a hundred thousand invalid items. */
+/** The maximum number of validation errors that are reported. A list could have 100,000 invalid items. */
 const maxProblems = 10
 
 /**
@@ -34,7 +34,7 @@ function read<Value>(
   return problems.length > 0 ? err(problems) : ok(found as Value)
 }
 
-/** Validates recursively, and returns the value without null fields. */
+/** Validates a value and its children against a schema, and returns the value without null fields. */
 function visit(
   schema: TypedSchema,
   found: unknown,

@@ -1,6 +1,6 @@
 import { labelsField, arrayField, objectField, type CelRule, stringField } from "./schema.ts"
 
-/** Fields that several kinds share. */
+/** Schemas of fields that several custom resources share. */
 
 /** Schema of `metav1.LabelSelector`. It accepts any operator, so that `selector.ts` can give Kubernetes' error message. */
 export const selectorField = (description: string) =>
@@ -20,7 +20,7 @@ export const selectorField = (description: string) =>
           },
           ["key", "operator"],
         ),
-        { description: "Conditions that must all hold.", "x-kubernetes-list-type": "atomic" },
+        { description: "Label selector requirements. All of them must match.", "x-kubernetes-list-type": "atomic" },
       ),
       matchLabels: labelsField("Labels that must all be present with these values."),
     },
@@ -28,14 +28,17 @@ export const selectorField = (description: string) =>
 
 /** Returns the schema of a list of label selectors, of which at least one must match. */
 export const selectorListField = (description: string) =>
-  arrayField(selectorField("Matches when all its terms match; an empty selector matches everything."), description)
+  arrayField(
+    selectorField("A label selector. All its requirements must match. An empty selector matches everything."),
+    description,
+  )
 
 /** The fields by which an advertisement selects pools. */
 export const poolSelectionFields = {
   ipAddressPoolSelectors: selectorListField(
-    "Pools whose labels match any of these. If no pool is selected by name or label, all pools are.",
+    "Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are announced.",
   ),
-  ipAddressPools: arrayField(stringField(), "Pools by name. Unknown names are ignored."),
+  ipAddressPools: arrayField(stringField(), "The names of the IPAddressPools to announce. Unknown names are ignored."),
 }
 
 /** A CEL rule that the API server evaluates. */

@@ -11,17 +11,23 @@ export const ipAddressPoolSchema = objectField(
     ),
     autoAssign: booleanField({
       default: true,
-      description: "False: the pool is used only by Services that ask for it by name or address.",
+      description:
+        "If false, the pool is used only by Services that request it by name or request one of its addresses.",
     }),
     avoidBuggyIPs: booleanField({ default: false, description: "Leave out IPv4 addresses that end in .0 or .255." }),
-    serviceAllocation: objectField("Restricts the pool to some Services and ranks it among the pools that fit.", {
-      namespaceSelectors: selectorListField(
-        "Namespaces whose labels match any of these, together with those listed by name.",
-      ),
-      namespaces: arrayField(stringField(), "Namespaces whose Services may use the pool."),
-      priority: integerField("Lower is tried first. Zero or absent: after every pool with a priority."),
-      serviceSelectors: selectorListField("Services whose labels match any of these."),
-    }),
+    serviceAllocation: objectField(
+      "Restricts which Services may use the pool, and sets its priority when several pools match a Service.",
+      {
+        namespaceSelectors: selectorListField(
+          "Selects, by label, the namespaces whose Services may use the pool, in addition to those in namespaces.",
+        ),
+        namespaces: arrayField(stringField(), "Namespaces whose Services may use the pool."),
+        priority: integerField("Pools with a lower value are tried first. Pools with 0 or no priority are tried last."),
+        serviceSelectors: selectorListField(
+          "Selects, by label, the Services that may use the pool. A Service must match at least one selector.",
+        ),
+      },
+    ),
   },
   ["addresses"],
 )

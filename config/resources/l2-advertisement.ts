@@ -5,27 +5,33 @@ import { integerField, arrayField, objectField, stringField } from "./schema.ts"
 export const l2AdvertisementSchema = objectField(
   "The pools to announce by ARP and NDP, with the nodes and interfaces.",
   {
-    interfaces: arrayField(stringField(), "Answer ARP and NDP only on these interfaces. Empty: on all."),
+    interfaces: arrayField(
+      stringField(),
+      "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
+    ),
     ...poolSelectionFields,
-    nodeSelectors: selectorListField("Nodes that may announce. Empty: all nodes."),
+    nodeSelectors: selectorListField("Selects the nodes that may announce. If empty, all nodes may."),
     preferredNodeSelectors: arrayField(
       objectField(
-        "Nodes to prefer, and how strongly.",
+        "A label selector for nodes that are preferred in the election, with a weight.",
         {
-          preference: selectorField("Nodes that get the weight. An empty selector: every node that may announce."),
+          preference: selectorField(
+            "Selects the preferred nodes by label. An empty selector matches every node that may announce.",
+          ),
           weight: integerField({
             format: "int32",
             minimum: 1,
             maximum: 100,
-            description: "Added to the score of the nodes that match.",
+            description:
+              "The weight that each matching node gets in the election. The weights of all matching entries add up.",
           }),
         },
         ["preference", "weight"],
       ),
-      "Soft preference: the node with the highest total weight is the first choice.",
+      "The nodes to prefer in the election. The eligible node with the highest total weight announces.",
     ),
     serviceSelectors: selectorListField(
-      "Announce only Services whose labels match any of these. Empty: all Services of the pools.",
+      "Only Services that match one of these label selectors are announced. If empty, all Services are.",
     ),
   },
 )

@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
- * Schemas of custom resources, in the form that a CustomResourceDefinition holds: structural OpenAPI v3. One declaration
- * gives the definition, the check (`check.ts`) and the TypeScript type (`TypeOf`).
+ * Schemas of custom resources, in the structural OpenAPI v3 form that CustomResourceDefinitions use. Each schema is the
+ * source of the CRD, the validation in `check.ts`, and the TypeScript type (`TypeOf`).
  */
 
 /** Constraints and documentation of a value. The CRD keeps their order. */
@@ -48,7 +48,7 @@ export type SchemaFields = Readonly<Record<string, TypedSchema>>
 /** The type of the values that a schema accepts. */
 export type TypeOf<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
 
-/** Options, or only a description. */
+/** The options of a field's schema. A string is short for `{ description }`. */
 type SchemaDetails = string | SchemaOptions
 const toOptions = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
@@ -69,7 +69,10 @@ export const integerField = (details: SchemaDetails = {}): TypedSchema<number> =
   ...toOptions(details),
 })
 
-/** A string enum. Its type is `string`, because `validateTypes` accepts other values. */
+/**
+ * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateTypes` does not check the allowed
+ * values.
+ */
 export const enumField = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
   ...details,
   type: "string",

@@ -56,26 +56,26 @@ spec:
                 autoAssign:
                   type: boolean
                   default: true
-                  description: "False: the pool is used only by Services that ask for it by name or address."
+                  description: If false, the pool is used only by Services that request it by name or request one of its addresses.
                 avoidBuggyIPs:
                   type: boolean
                   default: false
                   description: Leave out IPv4 addresses that end in .0 or .255.
                 serviceAllocation:
                   type: object
-                  description: Restricts the pool to some Services and ranks it among the pools that fit.
+                  description: Restricts which Services may use the pool, and sets its priority when several pools match a Service.
                   properties:
                     namespaceSelectors:
                       type: array
-                      description: Namespaces whose labels match any of these, together with those listed by name.
+                      description: Selects, by label, the namespaces whose Services may use the pool, in addition to those in namespaces.
                       items:
                         type: object
-                        description: Matches when all its terms match; an empty selector matches everything.
+                        description: A label selector. All its requirements must match. An empty selector matches everything.
                         x-kubernetes-map-type: atomic
                         properties:
                           matchExpressions:
                             type: array
-                            description: Conditions that must all hold.
+                            description: Label selector requirements. All of them must match.
                             x-kubernetes-list-type: atomic
                             items:
                               type: object
@@ -108,18 +108,18 @@ spec:
                         type: string
                     priority:
                       type: integer
-                      description: "Lower is tried first. Zero or absent: after every pool with a priority."
+                      description: Pools with a lower value are tried first. Pools with 0 or no priority are tried last.
                     serviceSelectors:
                       type: array
-                      description: Services whose labels match any of these.
+                      description: Selects, by label, the Services that may use the pool. A Service must match at least one selector.
                       items:
                         type: object
-                        description: Matches when all its terms match; an empty selector matches everything.
+                        description: A label selector. All its requirements must match. An empty selector matches everything.
                         x-kubernetes-map-type: atomic
                         properties:
                           matchExpressions:
                             type: array
-                            description: Conditions that must all hold.
+                            description: Label selector requirements. All of them must match.
                             x-kubernetes-list-type: atomic
                             items:
                               type: object

@@ -112,6 +112,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   for (const name of [...nodes, "controller"]) {
     const log = fs.readFileSync(`${it.layout.directory}/${name}.log`, "utf8")
     t.false(log.includes("for-this-test"), `${name}: the password is in the log`)
-    if (name !== "controller") t.is(log.split("the witness is unreachable").length, 2, `${name}: logged once`)
+    if (name !== "controller")
+      t.is(log.split("the split-brain witness is unreachable").length, 2, `${name}: logged once`)
   }
 })

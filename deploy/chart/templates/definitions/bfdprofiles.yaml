@@ -74,7 +74,7 @@ spec:
                   description: Smallest TTL to accept; multihop sessions only.
                 passiveMode:
                   type: boolean
-                  description: Wait for the peer to start the session.
+                  description: If true, the node waits for the peer to start the BFD session.
                 receiveInterval:
                   type: integer
                   format: int32

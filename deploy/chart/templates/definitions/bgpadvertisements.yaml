@@ -73,15 +73,15 @@ spec:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Pools whose labels match any of these. If no pool is selected by name or label, all pools are.
+                  description: Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are announced.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
@@ -109,7 +109,7 @@ spec:
                           type: string
                 ipAddressPools:
                   type: array
-                  description: Pools by name. Unknown names are ignored.
+                  description: The names of the IPAddressPools to announce. Unknown names are ignored.
                   items:
                     type: string
                 localPref:
@@ -118,15 +118,15 @@ spec:
                   description: LOCAL_PREF of the routes; only iBGP peers see it.
                 nodeSelectors:
                   type: array
-                  description: "Nodes that announce. Empty: all nodes."
+                  description: Selects the nodes that announce. If empty, all nodes do.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
@@ -154,20 +154,20 @@ spec:
                           type: string
                 peers:
                   type: array
-                  description: "BGPPeer names to announce to. Empty: all peers."
+                  description: The names of the BGPPeers to announce to. If empty, all peers get the routes.
                   items:
                     type: string
                 serviceSelectors:
                   type: array
-                  description: Announce only Services whose labels match any of these. Needs the default aggregation lengths.
+                  description: Only Services that match one of these label selectors are announced. Requires the default aggregation lengths.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object

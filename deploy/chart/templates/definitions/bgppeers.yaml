@@ -77,7 +77,7 @@ spec:
                   description: Local AS number.
                 nodeSelectors:
                   type: array
-                  description: "Nodes that open the session. Empty: all nodes."
+                  description: Selects the nodes that connect to this peer. If empty, all nodes do.
                   items:
                     type: object
                     properties:
@@ -189,7 +189,7 @@ spec:
                   enum:
                     - internal
                     - external
-                  description: "Instead of peerASN: accept any AS number equal to myASN (internal) or different (external)."
+                  description: Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.
                   type: string
                 ebgpMultiHop:
                   type: boolean
@@ -205,7 +205,7 @@ spec:
                   description: BGP hold time to offer (RFC 4271), as a duration such as 90s.
                 interface:
                   type: string
-                  description: "Instead of peerAddress: peer over this interface of the node, unnumbered (RFC 8950)."
+                  description: The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress.
                 keepaliveTime:
                   type: string
                   description: BGP keepalive interval, as a duration such as 30s.
@@ -223,15 +223,15 @@ spec:
                   description: Local AS number.
                 nodeSelectors:
                   type: array
-                  description: "Nodes that open the session. Empty: all nodes."
+                  description: Selects the nodes that connect to this peer. If empty, all nodes do.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
@@ -270,7 +270,7 @@ spec:
                       description: Name of the Secret.
                     namespace:
                       type: string
-                      description: "Ignored: the Secret is read from the namespace this peer is in."
+                      description: This field is ignored. The Secret is read from the namespace of the BGPPeer.
                 peerASN:
                   type: integer
                   format: int64

@@ -54,20 +54,20 @@ spec:
               properties:
                 interfaces:
                   type: array
-                  description: "Answer ARP and NDP only on these interfaces. Empty: on all."
+                  description: The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.
                   items:
                     type: string
                 ipAddressPoolSelectors:
                   type: array
-                  description: Pools whose labels match any of these. If no pool is selected by name or label, all pools are.
+                  description: Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are announced.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
@@ -95,20 +95,20 @@ spec:
                           type: string
                 ipAddressPools:
                   type: array
-                  description: Pools by name. Unknown names are ignored.
+                  description: The names of the IPAddressPools to announce. Unknown names are ignored.
                   items:
                     type: string
                 nodeSelectors:
                   type: array
-                  description: "Nodes that may announce. Empty: all nodes."
+                  description: Selects the nodes that may announce. If empty, all nodes may.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
@@ -136,22 +136,22 @@ spec:
                           type: string
                 preferredNodeSelectors:
                   type: array
-                  description: "Soft preference: the node with the highest total weight is the first choice."
+                  description: The nodes to prefer in the election. The eligible node with the highest total weight announces.
                   items:
                     type: object
                     required:
                       - preference
                       - weight
-                    description: Nodes to prefer, and how strongly.
+                    description: A label selector for nodes that are preferred in the election, with a weight.
                     properties:
                       preference:
                         type: object
-                        description: "Nodes that get the weight. An empty selector: every node that may announce."
+                        description: Selects the preferred nodes by label. An empty selector matches every node that may announce.
                         x-kubernetes-map-type: atomic
                         properties:
                           matchExpressions:
                             type: array
-                            description: Conditions that must all hold.
+                            description: Label selector requirements. All of them must match.
                             x-kubernetes-list-type: atomic
                             items:
                               type: object
@@ -182,18 +182,18 @@ spec:
                         format: int32
                         minimum: 1
                         maximum: 100
-                        description: Added to the score of the nodes that match.
+                        description: The weight that each matching node gets in the election. The weights of all matching entries add up.
                 serviceSelectors:
                   type: array
-                  description: "Announce only Services whose labels match any of these. Empty: all Services of the pools."
+                  description: Only Services that match one of these label selectors are announced. If empty, all Services are.
                   items:
                     type: object
-                    description: Matches when all its terms match; an empty selector matches everything.
+                    description: A label selector. All its requirements must match. An empty selector matches everything.
                     x-kubernetes-map-type: atomic
                     properties:
                       matchExpressions:
                         type: array
-                        description: Conditions that must all hold.
+                        description: Label selector requirements. All of them must match.
                         x-kubernetes-list-type: atomic
                         items:
                           type: object
