@@ -64,7 +64,7 @@ export async function importAddresses(
 }
 
 function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // If the import lists an address for its current holder too, the Services share it. That is not a conflict.
+  // An address is no conflict if the imported file also lists it for the Service that has it now: the Services share it.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

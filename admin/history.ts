@@ -20,7 +20,10 @@ export interface Histories {
 
 /** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
-/** Limits the names in a request's URL. With more, all entries are fetched and filtered locally. */
+/**
+ * The maximum number of filter names in the URL of a history request. With more names, all entries are fetched and filtered
+ * locally.
+ */
 const maxNamesInUrl = 40
 
 /** Reads the histories of the daemons. */
@@ -49,7 +52,7 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
   }
 }
 
-/** Returns the name and, for a Service, its addresses. Layer 2 entries name only addresses. */
+/** Returns `name` and, if it names a Service, the Service's addresses. Layer 2 history entries can be found only by address. */
 export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
@@ -57,7 +60,7 @@ export function expandSubjectToAddresses(name: string, entries: readonly Sourced
   return [...new Set([name, ...ips])]
 }
 
-/** Removes the entries of other Services that had the same address. */
+/** Removes the history entries that belong to other Services than `name`, such as earlier holders of its address. */
 export const filterByService = (
   name: string,
   entries: readonly SourcedHistoryEntry[],

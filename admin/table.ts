@@ -4,7 +4,7 @@ import { escapeControlCharacters } from "../common/plain-text.ts"
 export interface ColumnLayout {
   /** The column may shrink to this width. Absent: its cells are never shortened. */
   readonly minWidth?: number
-  /** If true, the column is left out when the table does not fit otherwise. The last such column goes first. */
+  /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
   readonly isOptional?: boolean
   /** True if the cells are names. Names are shortened in such a way that they stay distinct. */
   readonly hasNames?: boolean
@@ -44,7 +44,10 @@ export function formatTable(
   return lines.map((line) => shorten(line.trimEnd(), maxWidth)).join("\n")
 }
 
-/** Shortens names to `width`. Each gets its ellipsis where the fewest other names would look the same, preferably in the middle. */
+/**
+ * Shortens names to `width` with an ellipsis. The ellipsis is placed so that the names stay distinct, and as near to the middle
+ * as possible.
+ */
 function abbreviate(names: readonly string[], width: number): readonly string[] {
   const shorten = (name: string, head: number) =>
     name.length <= width ? name : `${name.slice(0, head)}…${name.slice(name.length - (width - 1 - head))}`

@@ -18,7 +18,7 @@ export class TroupeCommand extends Command {
     return super.error(`${message}\n${this.formatHelpHint()}`, options)
   }
 
-  /** Prints the help with exit code 0, also if a group is called without a subcommand. */
+  /** Prints the help and exits with 0, even if a command such as `troupe config` is called without its subcommand. */
   override help(): never {
     return super.help()
   }

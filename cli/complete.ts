@@ -52,7 +52,7 @@ async function listCandidates({ command, pending, values, operands }: Line, last
 /** A parsed command line, without the word that is being completed. */
 interface Line {
   command: Command
-  /** The option whose value comes next. */
+  /** The option that the last word names, if the option still needs its value. */
   pending: Option | undefined
   readonly values: Record<string, string>
   readonly operands: string[]

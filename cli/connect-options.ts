@@ -3,7 +3,7 @@ import { printError } from "../common/output.ts"
 import { UserError } from "../common/user-error.ts"
 import type { TroupeCommand } from "./command.ts"
 
-/** The options that select a cluster, by their attribute names. Other ways to name a target conflict with them. */
+/** The names of the options that select a cluster. They cannot be combined with --socket or --address. */
 export const clusterFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
@@ -11,7 +11,7 @@ export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
     .option("--context <name>", "Kubeconfig context")
-    .option("--lab <name>", "Use this lab on this machine")
+    .option("--lab <name>", "Use a local test cluster started by troupe lab")
 
 /** Returns the option --troupe-namespace, without a default. */
 export const createTroupeNamespaceOption = (): Option =>
@@ -39,9 +39,16 @@ export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
 /** Adds the options that select daemons. */
 export const addDaemonOptions = (command: TroupeCommand): TroupeCommand =>
   addInstallationOptions(command)
-    .option("--node <name>", "Only the speaker on this node")
-    .addOption(new Option("--socket <path>", "Connect to this debug socket").conflicts([...clusterFlags, "address"]))
-    .addOption(new Option("--address <host:port>", "Connect to this health port").conflicts(clusterFlags))
+    .option("--node <name>", "Connect only to the speaker on this node")
+    .addOption(
+      new Option("--socket <path>", "Connect to a daemon's debug socket at this path").conflicts([
+        ...clusterFlags,
+        "address",
+      ]),
+    )
+    .addOption(
+      new Option("--address <host:port>", "Connect to a daemon's health port at this address").conflicts(clusterFlags),
+    )
 
 /** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
 export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
@@ -54,8 +61,8 @@ export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
     })
 
 /**
- * Accepts -n and -A on a command that selects no Services, as kubectl does for cluster-scoped resources. An -n other than
- * Troupe's namespace gets a warning, or an error where the command deletes something.
+ * Adds hidden -n and -A options to a command that ignores namespaces, as kubectl does for cluster-scoped resources. If -n is
+ * not Troupe's namespace, the command warns or fails, depending on `mismatch`.
  */
 export const addClusterScopedOptions = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
   command

@@ -1,8 +1,8 @@
 import { type Document, isMap, isScalar, isSeq, parseAllDocuments, parseDocument, visit } from "yaml"
 
 /**
- * Chart templates are generated from the plain manifests, including their comments. These placeholders stand for
- * release-specific values until the YAML is printed.
+ * Helm template expressions, by placeholder. The chart's templates are generated from the plain manifests: the YAML is edited
+ * with these placeholders in it, and the expressions replace them in the printed text.
  */
 const byRelease = {
   "⟨full⟩": '{{ include "troupe.fullName" . }}',
@@ -38,7 +38,10 @@ export function toRolesTemplate(yaml: string): string {
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
-/** Renders the rights for `fence` only with that setting, and the admission policy wherever the cluster supports it. */
+/**
+ * Generates the chart template with the RBAC rules that `--dead-node-endpoints=fence` needs. The rules are rendered only with
+ * that setting, and the admission policy whenever the cluster supports it.
+ */
 export function toFenceRbacTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     renameRole(document)

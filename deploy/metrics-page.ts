@@ -14,7 +14,10 @@ import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
 import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
 
-/** A stub for any state, in which every field exists, every list is empty and every number is 0, so that no metric is skipped. */
+/**
+ * A fake daemon state for the metric exporters, so that they declare every metric. Every field exists, every list is empty and
+ * every number is 0.
+ */
 const stub = new Proxy(() => {}, {
   apply: (): unknown => stub,
   get(_, key): unknown {
@@ -46,7 +49,7 @@ function exportSpeaker(to: MetricsExporter): void {
     exportTo(to, stub)
 }
 
-/** Returns one Markdown table row for each metric that `exportTo` declares. */
+/** Returns one Markdown table row for each metric that the exporter function `exportTo` declares. */
 function collectRows(exportTo: (to: MetricsExporter) => void): Set<string> {
   const rows = new Set<string>()
   const record = (type: string) => (name: string, help: string, labels: readonly string[]) =>

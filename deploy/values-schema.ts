@@ -22,7 +22,10 @@ export function buildValuesSchema(valuesYaml: string): Schema {
   }
 }
 
-/** Returns the keys of a schema as a tree with `true` as leaves. Templates cannot read values.schema.json itself. */
+/**
+ * Returns the keys of the values schema as a tree whose leaves are `true`. Helm templates need this copy, because they cannot
+ * read values.schema.json.
+ */
 export function buildValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
@@ -81,7 +84,10 @@ function buildResourceListSchema(spec: CrdSchema): Schema {
   }
 }
 
-/** Constraints that cannot be inferred from the default, by the last one or two segments of the key. */
+/**
+ * JSON Schema constraints for chart values whose default does not show what is allowed. Each entry is keyed by the last one or
+ * two segments of the value's path.
+ */
 const constraints: Readonly<Record<string, Schema>> = {
   addresses: {
     ...nullable("array"),
@@ -124,18 +130,24 @@ const constraints: Readonly<Record<string, Schema>> = {
   },
 }
 
-/** Objects with non-empty defaults that are passed to Kubernetes or Prometheus unchecked. */
+/**
+ * Chart values that are passed to Kubernetes or Prometheus as they are. The schema does not restrict their fields to those of
+ * the default.
+ */
 const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
-/** Keys of MetalLB's chart that `values.yaml` omits, but that a template or Helm reads. */
+/**
+ * Values of MetalLB's chart that are not in Troupe's `values.yaml`, but that the schema must describe because a template or
+ * Helm reads them.
+ */
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,
-    // The usual `condition` of a parent chart.
+    // A parent chart usually switches this subchart on and off with `condition: metallb.enabled`.
     enabled: anything,
   },
   frrk8s: { enabled: { type: "boolean" } },
-  // In MetalLB, `crds` is a subchart, so Helm adds this key.
+  // In MetalLB's chart, `crds` is a subchart, and Helm adds the key `global` to the values of every subchart.
   crds: { global: anything },
   prometheus: { controllerMetricsTLSSecret: text, speakerMetricsTLSSecret: text },
   "controller.readinessProbe": { port },
@@ -174,7 +186,7 @@ function inferSchema(value: unknown, path: readonly string[]): Schema {
 /** Returns the comment of the key at this index, as one line. */
 function getKeyComment(map: YAMLMap, at: number): string {
   const key = map.items[at]?.key
-  // The parser attaches the first key's comment to the map.
+  // The YAML parser stores the comment above the first key on the map node, and not on the key.
   const lines = (at === 0 ? map.commentBefore : undefined) ?? (isScalar(key) ? key.commentBefore : undefined) ?? ""
   // Of the YAML comment above a key, only the last paragraph describes the key.
   const paragraph = lines.split("\n\n").at(-1) ?? ""

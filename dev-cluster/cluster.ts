@@ -45,7 +45,7 @@ export interface DevClusterOptions {
   readonly frr?: boolean
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void
-  /** Aborts the start, which then cleans up and throws "interrupted". */
+  /** Aborts the startup. `startCluster` then cleans up, and throws the error "interrupted". */
   readonly stopped?: AbortSignal
 }
 
@@ -139,7 +139,8 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)
-        // A silent node stays Ready for 40 s. The request fails while etcd has no quorum.
+        // Wait for a renewed Lease, because a powered-off node still shows Ready for 40 s. Ignore errors: etcd may have no quorum
+        // yet.
         const hasRenewed = async () => Date.parse(await readLeaseRenewTime(host).catch(() => "")) > bootedMs
         await pollUntil(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await waitForNodeReady(host)

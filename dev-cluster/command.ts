@@ -172,7 +172,7 @@ keys  b  boot nodes that have no power     q  end the cluster
 
 const commandLine = new Command("npm run cluster --")
   .description("a real Kubernetes on this machine, with Troupe on it, a client and a router; needs Linux and root")
-  .option("--name <name>", "name of the cluster, to run several at a time", "cluster")
+  .option("--name <name>", "name of the cluster; clusters with different names can run at the same time", "cluster")
   .option("--nodes <n>", "how many nodes, 1 to 9", "3")
   .option("--stacked", "run etcd and the control plane on each of the first three nodes")
   .option("--no-troupe", "do not install Troupe")

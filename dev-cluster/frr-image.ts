@@ -3,7 +3,7 @@ import fs from "node:fs"
 import { buildLayerTar } from "../deploy/image/layer.ts"
 import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
 
-/** The image name that the chart uses. */
+/** The FRR image that Troupe's Helm chart refers to. */
 export const frrImage = "quay.io/frrouting/frr:10.5.3"
 
 /** Programs that FRR's scripts and the reloaders need. */
@@ -20,7 +20,7 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
       /(?<=\s)\/\S+(?= \()/g,
     ),
   )
-  // Debian's vtysh needs PAM, unlike that of FRR's image.
+  // Include a PAM module, because Debian's vtysh needs PAM. The vtysh in the official FRR image does not.
   const pam = fs.globSync("/lib/*/security/pam_permit.so")
   const python = fs.realpathSync("/usr/bin/python3").replace("/bin/", "/lib/")
   const files = [...programs, ...daemons, ...scripts, ...libraries, ...pam, python, "/etc/passwd", "/etc/group"]

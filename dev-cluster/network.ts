@@ -8,7 +8,7 @@ export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void>
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
     await runIpBatch(host.namespace, [
-      // The route lookup precedes kube-proxy's DNAT, so ClusterIPs need a default route.
+      // The kernel looks up a route before kube-proxy's DNAT applies, so ClusterIPs are unreachable without a default route.
       `route add default via ${cluster.router.address}`,
       `route add default via ${cluster.router.address6}`,
       ...others.flatMap(({ podCidrs, address, address6 }) => [

@@ -7,7 +7,7 @@ import { forkInNamespace, killAndWait } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
 export interface RequestResult {
-  /** Send time, on the parent's `performance.now()` clock. */
+  /** The time at which the request was sent, on the `performance.now()` clock of the process that started the client. */
   readonly atMs: number
   readonly answer?: string
   readonly error?: string
@@ -64,8 +64,8 @@ export const hasReusedPort = ({ sourcePort, atMs }: RequestResult, failed: reado
   sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
 /**
- * Sends requests at a fixed rate. A slow request does not delay the next ones, or a busy machine would send fewer than
- * 600 in a minute.
+ * Sends HTTP requests at a fixed rate, without waiting for the previous response. Waiting would lower the rate on a busy
+ * machine.
  */
 async function sendForever(host: string): Promise<never> {
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
@@ -90,7 +90,7 @@ function sendRequest(host: string): Promise<Pick<RequestResult, "answer" | "erro
     const sent = request({ host, port: 80, agent: false, timeout: timeoutMs }, (response) => {
       text(response).then((answer) => resolve({ answer }), failed)
     })
-    // A socket has no port before it begins to connect, nor after it has failed.
+    // Save the source port while the socket connects. `localPort` is undefined before that, and after a failure.
     sent.on("socket", (socket) => setImmediate(() => (sourcePort = socket.localPort)))
     sent.on("timeout", () => sent.destroy(new Error(`no answer in ${timeoutMs} ms`)))
     sent.on("error", failed)

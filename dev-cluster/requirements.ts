@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { isInstalled } from "../lab/run.ts"
 import { findMissingBuildPrerequisite } from "./programs/build.ts"
 
-/** The Debian package of each required program or file. */
+/** The programs and files that the development cluster needs, with the Debian package that provides each. */
 const packages = {
   ip: "iproute2",
   curl: "curl",
@@ -17,8 +17,8 @@ const packages = {
 }
 
 /**
- * Returns the unmet prerequisite, such as "needs root", or undefined. `more` maps further programs to their Debian
- * packages.
+ * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `more` lists additional
+ * required programs with their Debian packages.
  */
 export async function findMissingRequirements(
   more: Readonly<Record<string, string>> = {},

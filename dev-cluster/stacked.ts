@@ -15,7 +15,7 @@ export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "o
  * @throws {UserError} if the script's last command fails.
  */
 export async function runShellOnHost({ name, namespace }: Host, script: string): Promise<string> {
-  // npm puts another program named nft first on the PATH.
+  // Put /usr/sbin first on the PATH. Under npm, an unrelated program named `nft` would otherwise hide the nftables tool.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
   const { code, out, error } = await runProgram("ip", args, { timeoutMs: 30_000 })
   if (code !== 0) throw new UserError(`${name}: ${script}: ${error.trim()}`)

@@ -32,7 +32,7 @@ export interface ClusterSelection {
  * @throws {UserError} if the flags conflict, or the lab is missing or ambiguous.
  */
 export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions): Promise<ClusterSelection> {
-  // An unset shell variable must not select the default cluster.
+  // Reject an empty value, as from `--context "$UNSET"`. It would otherwise select the default cluster.
   for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
     if (value === "") throw new UserError(`--${flag} needs a value.`)
   if (lab !== undefined) {
@@ -59,7 +59,10 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions
   return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
 }
 
-/** The context that a lab writes into its kubeconfig. Tools such as `kind create cluster` add theirs, and switch to it. */
+/**
+ * The name of the context in a lab's kubeconfig. The file may have another current context, for example after `kind create
+ * cluster` has written to it.
+ */
 const labContext = "lab"
 
 function readCurrentContext(file: string): string | undefined {
@@ -70,7 +73,10 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/** Selects a lab's kubeconfig. `npm run cluster` has such a directory too, but is not a lab: its daemons run in Pods. */
+/**
+ * Selects the kubeconfig in a lab's directory. `npm run cluster` creates the same kind of directory for a real Kubernetes
+ * cluster, so the result has `lab` set only if the directory holds the API socket of a lab.
+ */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -14,7 +14,7 @@ import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker with its debug endpoint. */
 export interface Daemon {
-  /** A speaker's node or a controller's Pod. Empty if it was selected by socket or address. */
+  /** The node name of a speaker, or the Pod name of a controller. It is empty if the daemon was selected by socket or address. */
   readonly name: string
   readonly component?: "controller" | "speaker"
   readonly at: DebugEndpoint
@@ -62,7 +62,10 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
   return withCluster(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
 }
 
-/** Returns true if there is no cluster or lab to connect to, or the command runs in a Pod. */
+/**
+ * Returns true if the command should use the speaker on this machine: no cluster or lab is selected, and either there is no
+ * default kubeconfig or the command runs in a Pod.
+ */
 function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, selection: ClusterSelection): boolean {
   const defaultFiles = findDefaultKubeconfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)

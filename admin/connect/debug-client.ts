@@ -59,7 +59,7 @@ export async function fetchSpeakerStatus(
 export const fetchBgpRoutes = (at: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
   requestJson(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
-/** Reads the controller's verdicts on unreachable nodes and on `node`. Returns null if the controller timed out. */
+/** Asks the controller whether `node` and the unreachable nodes count as dead. Returns null if the controller timed out. */
 export const fetchDeadNodes = (at: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
   requestJson(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 

@@ -29,7 +29,7 @@ export async function findTroupeNamespace(
   if (found.length > 1)
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
   if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
-  // A lab has no DaemonSet, and a user may lack the right to list them.
+  // Look for speaker Pods in the default namespace: a local lab has no DaemonSets, and a user may not be allowed to list them.
   const listed = await withCluster(options, (cluster) =>
     listCollection(cluster, podCollection(defaultTroupeNamespace, "")),
   )

@@ -20,7 +20,7 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly only?: ReadonlySet<ServiceKey>
   readonly troupeNamespace: string
   readonly lbClass?: string
-  /** The address of a client. */
+  /** The IP address of a client. The diagnosis checks the return path to this client. */
   readonly from?: string
   /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
   readonly probe?: boolean
@@ -63,7 +63,7 @@ export async function diagnoseServices(
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
         if (input === undefined && key === service) throw new UserError(`there is no Service ${key}`)
-        // The Service was deleted since the last attempt.
+        // Skip a Service that has been deleted since the diagnosis began.
         if (input === undefined) return void (attempts.delete(key) && keys.delete(key))
         const earlier = attempts.get(key) ?? []
         const found =

@@ -47,7 +47,7 @@ export interface ClusterState {
   readonly client?: Ip
 }
 
-/** The input for diagnosing each Service of one cluster snapshot. */
+/** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
 export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
@@ -163,8 +163,8 @@ function filterReadySpeakers(speakers: ClusterFacts["speakers"], objects: Object
 }
 
 /**
- * Returns the sessions that carry the Service's routes, from the speakers' statuses or else from BGPSessionState
- * objects.
+ * Returns the BGP sessions that advertise the Service's routes. Uses the speakers' status responses if available, and the
+ * BGPSessionState objects otherwise.
  */
 function listSessions(
   { bgp }: ServiceAnnouncers,
@@ -189,7 +189,10 @@ function listSessions(
   })
 }
 
-/** Maps endpoint addresses to Pod names. The API server does not validate these names, and they end up in commands. */
+/**
+ * Maps endpoint addresses to Pod names. Skips malformed names, because they appear in suggested shell commands and the API
+ * server does not validate them.
+ */
 function mapPodNames(slices: readonly JsonObject[]): ReadonlyMap<string, string> {
   const endpoints = slices.flatMap((slice) => asArray(slice["endpoints"]).filter(isObject))
   return new Map(

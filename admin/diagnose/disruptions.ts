@@ -2,7 +2,10 @@ import type { HistoryEntry } from "../../actors/history/entry.ts"
 import type { History } from "../../actors/history/messages.ts"
 import type { Disruption } from "../../diagnosis/input.ts"
 
-/** Indexes the disruptions in the daemons' histories by Service key, by address, or by `NODE PEER` for BGP sessions. */
+/**
+ * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
+ * `NODE PEER` for a BGP session.
+ */
 export function findDisruptions(
   histories: readonly Pick<History, "name" | "nowMs" | "entries">[],
 ): ReadonlyMap<string, readonly Disruption[]> {

@@ -16,7 +16,10 @@ import { listStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ClusterState } from "./diagnosis-index.ts"
 
-/** Number of speakers that are queried for all their decisions. The decisions of the others are computed locally. */
+/**
+ * The maximum number of speakers that are asked for their decisions on all Services. For the other speakers, the decisions are
+ * computed locally.
+ */
 const maxFullStatuses = 8
 
 /** Selects the installation whose state is read. */
@@ -25,7 +28,7 @@ export interface GatherClusterOptions {
   readonly installNamespace: string
   readonly lbClass?: string | undefined
   readonly client?: Ip | undefined
-  /** The only Service whose status is requested from the speakers. If it is undefined, all Services are of interest. */
+  /** If set, the speakers are asked only about this Service. */
   readonly service?: ServiceKey | undefined
 }
 

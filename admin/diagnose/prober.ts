@@ -16,7 +16,7 @@ const maxBusyRetries = 5
 
 const timedOut = "--timeout was reached"
 
-/** Runs the planned probes of Services on the speakers, within the packet limits. */
+/** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
 export class SpeakerProber {
   readonly #speakers: readonly Daemon[]
   readonly #signal: AbortSignal
@@ -29,7 +29,10 @@ export class SpeakerProber {
     this.#signal = signal
   }
 
-  /** Probes one Service when its nodes are free. `shouldCountRequests` also reads how many requests reached the announcing node. */
+  /**
+   * Runs the network probes for one Service, after waiting until the nodes involved have capacity. If `shouldCountRequests` is
+   * set, also counts the requests that reached the announcing node.
+   */
   async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
@@ -98,7 +101,7 @@ export class SpeakerProber {
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)
-        // Other users share the speaker's request limit.
+        // Retry if the speaker's rate limit rejected the request. Other clients may be using up the same limit.
         if (retries === maxBusyRetries || !thrown.message.includes("requests a second"))
           return buildFailure(thrown.message)
         await this.#sleep(500)
@@ -107,7 +110,10 @@ export class SpeakerProber {
   }
 }
 
-/** Subtracts two readings of the announcing node's request counters. Returns nothing if one is missing. */
+/**
+ * Returns how many requests the announcing node received between two readings of its counters. Returns an empty list if a
+ * reading is missing.
+ */
 function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []

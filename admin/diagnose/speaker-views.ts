@@ -9,7 +9,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 const listAliveMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string" ? [] : gossip.speakers
 
-/** Finds the pairs of responding speakers of which at least one does not see the other alive in gossip. */
+/** Finds the pairs of speakers in which at least one does not list the other as a live gossip member. */
 export function findGossipPartitions(statuses: readonly SpeakerStatus[]): DiagnosisInput["gossipPartitions"] {
   const views = statuses
     .filter(({ gossip }) => typeof gossip !== "string")
@@ -20,8 +20,9 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
 }
 
 /**
- * Replaces the elected node with the one that answers ARP and NDP now. They differ after a fail-over by heartbeats, and
- * during a gossip partition. If several nodes claim the address, selects the one in the larger partition.
+ * Replaces the predicted layer 2 leader with the node that actually answers ARP and NDP for the address. The two differ after
+ * missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node in the
+ * larger partition.
  */
 export function withObservedLeader(
   announced: ServiceAnnouncers,

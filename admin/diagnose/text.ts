@@ -26,7 +26,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
     .join("\n\n")
 }
 
-/** Returns one line for each reason, however many Services share it. */
+/** Groups the Services by the text that `getReason` returns, and formats one line for each group. */
 function formatByReason(
   all: readonly Diagnosis[],
   state: string,

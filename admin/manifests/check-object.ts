@@ -16,7 +16,7 @@ export interface ObjectError {
 export interface ObjectCheck {
   readonly errors: readonly ObjectError[]
   readonly warnings: readonly ObjectError[]
-  /** True if the object matches its schema, so that it can be compiled. */
+  /** True if the object matches its CRD schema. Only such objects become part of the configuration. */
   readonly isReadable: boolean
 }
 

@@ -30,20 +30,23 @@ export interface ManifestReport {
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
   readonly resources: number
-  /** How many patches and objects with variables could not be checked fully. */
+  /** The number of kustomize patches and objects with unsubstituted variables, which could not be checked fully. */
   readonly unrendered: number
   /** The errors and warnings, in the order of files and lines. */
   readonly findings: readonly ManifestFinding[]
 }
 
-/** The installation against which manifests are validated. */
+/** The settings of the Troupe installation that the manifests are meant for. */
 export interface ManifestCheckOptions {
   readonly mode: BgpMode
   /** The namespace of the installation. */
   readonly installNamespace: string
-  /** True if the objects include all Secrets and other objects that resources can reference. */
+  /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /** Documents that were left out. References may lead to them, so missing objects are not reported. */
+  /**
+   * Patches and templates that could not be checked. They may define any object, so references to missing objects are not
+   * reported.
+   */
   readonly unrendered?: readonly UnrenderedDocument[]
 }
 
@@ -98,10 +101,11 @@ export function checkManifests(
   }
   for (const manifest of manifests)
     if (isOldConfiguration(manifest)) {
-      const text = "This format of MetalLB before 0.13 is no longer read. Convert it with troupe migrate configmap"
+      const text =
+        "Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with troupe migrate configmap"
       add("warning", manifest, "", text)
     } else if (isBgpExtras(manifest, installNamespace) && mode !== "frr")
-      add("warning", manifest, "data.extras", "this FRR configuration has no effect in this BGP mode")
+      add("warning", manifest, "data.extras", "this FRR configuration is ignored unless the BGP mode is frr")
   return {
     valid: findings.every(({ severity }) => severity === "warning"),
     mode,
@@ -126,7 +130,7 @@ function toConfigurationFinding(
   const located = findManifest({ ...object, namespace: installNamespace })
   if (other === undefined)
     return createFinding(severity, located, installNamespace, field ?? "", `${text}${hint}`, object, toFieldPath(field))
-  // Report a conflict on the object that is in a file, because the user is editing that one.
+  // If only one of the two conflicting objects is in a file, report the conflict there, because the user can edit that file.
   const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =
     located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
@@ -137,8 +141,8 @@ function toConfigurationFinding(
 }
 
 /**
- * Compiles the configuration. Without Nodes, conflicts between advertisements stay hidden, so it compiles again with
- * one unlabeled node.
+ * Compiles the configuration and returns its errors. Conflicts between advertisements are only detected on a node, so if there
+ * are no Nodes, it compiles again with one made-up node.
  */
 function compileErrors(facts: ConfigurationFacts, mode: BgpMode, namespace: string): readonly ValidationError[] {
   const nodes: readonly NodeFacts[] = [{ name: "any", labels: {}, networkUnavailable: false, internalIPs: [] }]

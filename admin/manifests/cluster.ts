@@ -35,7 +35,8 @@ const pageSize = 500
 const maxPages = 400
 
 /**
- * Connects and lists the objects that decisions depend on. `more` adds optional collections.
+ * Connects to the cluster, and lists the objects that address allocation and announcement depend on. `more` names further
+ * collections, which are optional.
  * @throws {UserError} if the connection or an essential list fails.
  */
 export const readCluster = (
@@ -58,7 +59,7 @@ export function listCollectionsToRead(installNamespace: string, parts: "everythi
 }
 
 /**
- * Works like `readCluster` on an existing connection.
+ * Lists the same objects as `readCluster`, over an existing connection.
  * @throws {UserError} if an essential list fails.
  */
 export async function listClusterObjects(
@@ -74,7 +75,7 @@ export async function listClusterObjects(
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
-  // Name every missing right at once. Other failures usually share one cause.
+  // Report all missing RBAC permissions together. Of other errors, report only the first, since they usually share a cause.
   const errors = (forbidden.length > 0 ? forbidden : failed.slice(0, 1)).map(
     ({ resource, failure }) => `cannot list ${resource}: ${failure}`,
   )

@@ -27,7 +27,10 @@ export interface ClusterFacts {
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly configuration: ConfigurationFacts
-  /** Nodes with a speaker Pod that has an address. `off`: no such Pod is known, so every node counts. */
+  /**
+   * The nodes that have a speaker Pod with an IP address. It is "off" if no such Pod is known; every node is then assumed to
+   * run one.
+   */
   readonly speakers: ReadonlySet<string> | "off"
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
@@ -35,7 +38,7 @@ export interface ClusterFacts {
   readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
 }
 
-/** Converts API objects to facts, with the same code as the daemons. */
+/** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
 export function buildClusterFacts(objects: ObjectSet, installNamespace: string, includesSecrets = false): ClusterFacts {
   const services = new Map<ServiceKey, ServiceFacts>()
   const endpoints = new Map<ServiceKey, Endpoint[]>()

@@ -39,11 +39,11 @@ export interface ParsedManifests {
   readonly errors: readonly FileError[]
 }
 
-/** The message for a patch, which is not an object by itself. */
+/** The error message for a document that is a kustomize patch instead of a complete object. */
 export const patchDocumentMessage =
   "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
-/** The message for a document with `{{ … }}`, as Helm and Ansible use. */
+/** The error message for a document that contains template expressions (`{{ … }}`), as in Helm or Ansible. */
 export const templateDocumentMessage =
   "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
@@ -147,7 +147,7 @@ function addObject(
   if (typeof apiVersion !== "string" || apiVersion === "") return addError(`the ${kind} has no apiVersion`)
   if (kind.endsWith("List") && Array.isArray(items)) {
     for (const [index, item] of items.entries()) {
-      // Items of a typed list inherit its kind and version.
+      // The items of a typed list, such as a ServiceList, may omit `kind` and `apiVersion`. Derive both from the list.
       const whole =
         isObject(item) && kind !== "List" ? { apiVersion, kind: kind.slice(0, -"List".length), ...item } : item
       addObject(file, whole, (path) => findLine(`items[${index}]${path === "" ? "" : `.${path}`}`), manifests, errors)

@@ -18,13 +18,13 @@ import {
   templateDocumentMessage,
 } from "./parse.ts"
 
-/** A document that kustomize or a variable substitution has to process before Kubernetes sees it. `text` says how. */
+/** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
 export interface UnrenderedDocument extends FileError {
-  /** Schema errors that rendering cannot repair. */
+  /** The schema errors that would remain after the document is rendered. */
   readonly errors: readonly FileError[]
 }
 
-/** Manifests, split into complete objects and input for other tools. */
+/** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
 export interface ClassifiedManifests extends ParsedManifests {
   readonly unrendered: readonly UnrenderedDocument[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
@@ -37,7 +37,10 @@ const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 const needsRendering = ({ text }: FileError): boolean =>
   text === patchDocumentMessage || text === templateDocumentMessage
 
-/** Separates patches, templates and objects with variables from the others. `nearby` are kustomizations next to them. */
+/**
+ * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables.
+ * `nearby` holds the kustomization files from the manifests' directories, which show which files are patches.
+ */
 export function classifyManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
@@ -83,7 +86,7 @@ export function classifyManifests(
 const isKustomization = ({ object }: Manifest): boolean =>
   asString(object["apiVersion"]).startsWith("kustomize.config.k8s.io/")
 
-/** Returns the absolute paths in these lists of a kustomization. */
+/** Returns the absolute paths of the files that a kustomization lists in the given fields, such as `patches`. */
 const listReferencedFiles = ({ file, object }: Manifest, ...lists: readonly string[]): readonly string[] =>
   asStringArray(
     lists.flatMap((list) => asArray(object[list])).map((item) => (isObject(item) ? item["path"] : item)),

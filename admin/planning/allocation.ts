@@ -21,7 +21,7 @@ import { Reservations } from "../../decisions/allocation/reservations.ts"
 import { asStringMap } from "../../kubernetes/client/json.ts"
 import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
 
-/** The verdict of one simulated reconcile. */
+/** The controller's allocation decision from one simulated reconcile of a Service. */
 export interface SimulatedReconcile {
   readonly key: ServiceKey
   readonly verdict: AllocationVerdict
@@ -36,13 +36,16 @@ interface SimulatedService {
 interface SimulationOptions {
   readonly loadBalancerClass: string
   readonly namespace: string
-  /** The cluster's objects, for the controller's ConfigMaps. Without these, no address is retained. */
+  /**
+   * The cluster's objects. The simulator reads retained addresses and address conflicts from the controller's ConfigMaps among
+   * them.
+   */
   readonly objects?: ObjectSet
 }
 
 /** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
 const maxReconcilesPerService = 50
-/** The time of simulated releases: later than any stored one. The controller removes expired records itself. */
+/** The clock of the simulation. It is the latest possible time, so a simulated address release is newer than any stored one. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /** Simulates the controller's allocator without actors, with the same decision functions in the same order. */
@@ -58,7 +61,7 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // After an import, the duration is missing until the controller has written the ConfigMap.
+    // After `troupe addresses import`, the ConfigMap may have no `retention` key yet. Assume the default of 168h then.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
     this.#options = options
     this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
@@ -68,7 +71,7 @@ export class AllocationSimulator {
     this.#queue = new ReconcileQueue(this.#reservations.retention)
   }
 
-  /** Loads the cluster as a starting controller does. Returns the errors in the pools. */
+  /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
   start(services: Iterable<ServiceFacts>, configuration: ConfigurationFacts): readonly ValidationError[] {
     for (const service of services) this.updateService(service)
     return this.configure(configuration)
@@ -99,7 +102,10 @@ export class AllocationSimulator {
     this.#queue.add(facts)
   }
 
-  /** Reconciles until the queue is empty. With `expectsPools`, Services wait for the pool of their retained address. */
+  /**
+   * Reconciles the queued Services until the queue is empty. With `expectsPools`, a Service stays queued if its previous
+   * address is retained for it and that address's pool does not exist yet.
+   */
   settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
     const results: SimulatedReconcile[] = []
     const deferred: ServiceFacts[] = []
@@ -160,7 +166,7 @@ export class AllocationSimulator {
     for (const { facts } of waiting.sort((a, b) => (a.facts.key < b.facts.key ? -1 : 1))) this.#queue.add(facts)
   }
 
-  /** Adopts all existing assignments into the new pools, and queues every Service. */
+  /** Switches to new pools. Keeps the existing address assignments, and queues every Service for a reconcile. */
   #replacePools(pools: ReadonlyMap<string, Pool>): void {
     const before = this.#table
     this.#table = new AllocationTable(pools)

@@ -68,7 +68,7 @@ const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
-/** Returns the leader's reasons or, without a leader, each node's reasons for not announcing. */
+/** Explains the layer 2 result: why the leader announces the address or, if there is no leader, why each node does not. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
@@ -81,7 +81,7 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   )
 }
 
-/** Returns the reasons if the Service was rejected before any protocol was considered. */
+/** Returns the reasons why a node ignores the Service for both layer 2 and BGP, or undefined if it does not ignore it. */
 function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"

@@ -25,15 +25,15 @@ export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeL
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
   /** The configuration without node filtering. Absent if none is valid. */
   readonly clusterWide?: ConfigurationSnapshot
-  /** Errors in the latest resources, for all nodes. */
+  /** The validation errors in the current MetalLB resources, collected from all nodes. */
   readonly errors: readonly ValidationError[]
-  /** Invalid objects that the snapshots omit, as `Kind name`. Absent if there are none. */
+  /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
 }
 
 /**
- * Compiles the configuration for each node. Where it is invalid, uses `before`, or else the valid subset of the
- * resources as an approximation.
+ * Compiles the MetalLB resources into the configuration of each node. If a node's configuration is invalid, uses the previous
+ * configuration `before`, or else compiles only the valid resources.
  */
 export function compileActiveConfiguration(
   facts: ClusterFacts,
@@ -104,7 +104,7 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
   }
 }
 
-/** The nodes and speakers among which announcements are predicted. `off`: every node counts as a speaker. */
+/** The nodes and speakers for which announcements are predicted. If `speakers` is "off", every node is assumed to run one. */
 export interface SpeakerContext {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
@@ -113,12 +113,12 @@ export interface SpeakerContext {
   readonly live?: LiveSpeakerState
 }
 
-/** The result for a Service that does not exist. */
+/** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
- * Computes which nodes announce a Service. Unless `electsOnEveryNode` is set, the election runs only once, and the other nodes'
- * layer 2 verdicts stay undecided.
+ * Predicts which nodes announce a Service. By default, the layer 2 election is not repeated for each node once the leader is
+ * known. Set `electsOnEveryNode` to get a complete layer 2 decision for every node.
  */
 export function predictAnnouncements(
   service: ServiceFacts,
@@ -156,13 +156,13 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // The leader may have been evaluated without an election.
+  // The loop above may have skipped the layer 2 election on the leader's node, so decide again with the election.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)
     verdicts.set(leader, verdict)
     const decision = verdict.decision.kind === "considered" ? verdict.decision.layer2.decision : undefined
-    // A leader without a matching interface does not announce.
+    // The elected node does not announce the address if it has none of the interfaces that the L2Advertisements list.
     if (decision?.kind === "announce" && !decision.interfacesMissing)
       layer2 = { node: leader, interfaces: decision.interfaces }
   }

@@ -35,19 +35,19 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 export interface ServiceExplanation {
   readonly service: ServiceKey
   readonly addresses: readonly string[]
-  /** The pool in the Service's annotation. */
+  /** The name of the pool that the Service's annotation records. */
   readonly pool?: string
-  /** The fields and annotations that affect allocation, as text. */
+  /** The Service's fields and annotations that affect address allocation, formatted for display. */
   readonly request: readonly string[]
   readonly allocation: {
     readonly state: "assigned" | "waiting" | "not-wanted" | "not-decided"
     /** The reasons of the allocation decision, in order. */
     readonly reasons: readonly string[]
-    /** The rule that selects the pool. */
+    /** The allocation rule by which the Service's pool is chosen. */
     readonly rule?: string
-    /** The result of each pool, in the order in which they are tried. */
+    /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
-    /** Changes that the controller has not written yet. */
+    /** Messages about address changes that the controller should make but has not yet written to the Service. */
     readonly due?: readonly string[]
   }
   readonly sharesWith: readonly ServiceKey[]
@@ -72,7 +72,7 @@ interface ProtocolExplanation {
   readonly reasons: readonly string[]
 }
 
-/** The installation for which Services are explained. */
+/** The settings and live state of the Troupe installation that are needed to explain a Service. */
 export interface ExplainOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
@@ -87,7 +87,7 @@ export const explainService = (
   options: ExplainOptions,
 ): ServiceExplanation | undefined => createExplainer(objects, options)(key)
 
-/** Returns a function like `explainService` that shares the cluster-wide work between calls. */
+/** Returns a function that explains one Service at a time. Unlike `explainService`, it analyzes the cluster only once. */
 export function createExplainer(
   objects: ObjectSet,
   options: ExplainOptions,
@@ -197,7 +197,10 @@ function explainAllocation(
   })
 }
 
-/** Describes each pool's result for the Service as if it were new, in the order in which pools are tried. */
+/**
+ * Describes for each pool whether it could give the Service a new address. The pools are in the order in which the allocator
+ * tries them.
+ */
 function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
   const { pinned, open } = rankPools(service, pools)
   const tried = [...pinned, ...open]
@@ -244,7 +247,7 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // With an invalid configuration the prediction is unreliable, so use the speakers' status objects.
+  // If the configuration is invalid and no speaker was queried, the prediction is unreliable. Use the status objects instead.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
@@ -288,7 +291,7 @@ function explainAnnouncements(
   })
 }
 
-/** Returns the sessions for these routes that are reported as not established. */
+/** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
   { sessions }: ReportedStatus,
   node: string,
@@ -302,7 +305,10 @@ const listDownSessions = (
 const describeDownSession = ({ peer, state, lastError }: ReportedSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
-/** Returns one node's layer 2 reasons, without the election, which is shown once for all nodes. */
+/**
+ * Explains why one node does or does not announce by layer 2. Leaves out the election result, which is printed once for all
+ * nodes.
+ */
 function describeLayer2Reasons(
   verdict: ServiceVerdict,
   isLeader: boolean,

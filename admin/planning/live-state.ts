@@ -4,7 +4,10 @@ import type { ServiceKey } from "../../config/facts.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
 export interface LiveSpeakerState {
-  /** Returns undefined if the node's speaker was not queried or does not know the Service. */
+  /**
+   * Returns a speaker's decision on announcing a Service, or undefined if the speaker was not queried or does not know the
+   * Service.
+   */
   readonly getVerdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined

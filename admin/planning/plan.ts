@@ -22,7 +22,7 @@ import {
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
-/** The installation for which a plan is computed. */
+/** The settings of the Troupe installation that `troupe plan` simulates. */
 export interface PlanOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
@@ -139,12 +139,12 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
 
 interface AppliedManifests {
   readonly objects: ObjectSet
-  /** The objects to write, in order, with their resulting content. */
+  /** The objects as they are after each manifest is applied, in the order of application. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
   readonly changes: readonly ObjectChange[]
   readonly errors: readonly PlanError[]
   readonly notes: readonly string[]
-  /** Returns the configuration after all steps up to and including `key`. */
+  /** Returns the configuration as it is after the manifests have been applied up to and including the object `key`. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
@@ -289,7 +289,10 @@ const isChange = ({ addresses: { before, after }, announcements }: ServiceChange
 
 const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange =>
   due.has(change.service)
-    ? { ...change, notes: [...change.notes, "this change is already pending, regardless of these manifests"] }
+    ? {
+        ...change,
+        notes: [...change.notes, "the controller will make this change even if these manifests are not applied"],
+      }
     : change
 
 /**

@@ -137,7 +137,7 @@ const formatYesNo = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
 const formatFamily = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
-/** Returns one row for each capability. Only the first row has the label. */
+/** Returns one table row for each BGP capability. `label` appears only in the first row. */
 const describeCapabilities = (label: string, capabilities: SessionReport["offered"] = []): string[][] =>
   capabilities.map(({ text }, i) => [i === 0 ? label : "", text])
 

@@ -13,7 +13,10 @@ const controllerChecks = {
   "not-known": { result: "unknown", message: "no controller responded" },
 } as const
 
-/** Checks the state of the Services, the configuration, the controller and the speakers. `scope` names them for the summary. */
+/**
+ * Checks the health of the Services, the configuration, the controller and the speakers. The returned `scope` lists what was
+ * checked, for the summary line.
+ */
 export function checkCluster(gathered: GatheredClusterState): {
   readonly scope: string
   readonly checks: readonly CheckOutcome[]

@@ -22,8 +22,8 @@ function describe({ state, to, isOnlyCandidate }: DrainedService): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate
-        ? "announced here; no other node is eligible"
-        : `announced here; ${to ?? "others"} would take over`
+        ? "announced by this node; no other node can take over"
+        : `announced by this node; ${to ?? "other nodes"} would take over`
     case "handing-over":
       return `handing over to ${to ?? "another node"}`
     case "moved":

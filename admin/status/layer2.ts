@@ -83,16 +83,16 @@ export function describeSpeaker(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no speaker answers, so only gossip detects failures`]
+    if (responsive.length === 0) return ["heartbeats", `${name}: no other speaker answers; failover relies on gossip`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "none received, so only gossip detects failures"]]
+  return rows.length > 0 ? rows : [["heartbeats", "no heartbeats received; failover relies on gossip"]]
 }
 
 function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `policies are active; this node claims ${claims} sticky addresses`
+  return `policies are active; this node claims ${claims} addresses under the sticky policy`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {

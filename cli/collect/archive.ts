@@ -8,7 +8,7 @@ import tar from "tar-stream"
 export interface SupportArchive {
   /** Adds a file, or lists it in `omitted` if it would exceed the size limit. */
   add(name: string, content: string): Promise<void>
-  /** Adds a file regardless of the size limit. */
+  /** Adds a file even if it exceeds the archive's size limit. */
   addLast(name: string, content: string): Promise<void>
   /** Resolves when everything is written. Rejects if the output fails. */
   finish(): Promise<void>
@@ -38,7 +38,7 @@ export function startSupportArchive(
     const entry = { name: `${directory}/${name}`, size: body.length, mtime: new Date(nowMs), mode: 0o600 }
     const stream = pack.entry(entry)
     stream.end(body)
-    // The entry never closes if the output has failed.
+    // Also wait for `written`, because the tar entry's stream never closes after a write error.
     await Promise.race([once(stream, "close"), written])
     files++
     bytes += body.length

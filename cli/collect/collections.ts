@@ -39,7 +39,7 @@ export function listArchivedCollections(namespace: string): readonly ArchivedCol
     createCollection("apps/v1", "deployments", "Deployment", true),
     createCollection("apps/v1", "daemonsets", "DaemonSet", true),
     createCollection("v1", "configmaps", "ConfigMap", true),
-    // Only names, types and sizes are archived. The values are read so that they can be removed from all other files.
+    // The archive lists only the names, types and sizes of Secrets. Their values are read to redact them in all other files.
     createCollection("v1", "secrets", "Secret", true),
     createCollection("coordination.k8s.io/v1", "leases", "Lease", true),
     createCollection("v1", "events", "Event", true),

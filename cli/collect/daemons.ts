@@ -24,7 +24,7 @@ type DebugResult =
 const bodyLimitBytes = 32 * 1024 * 1024
 const timeoutMs = 15_000
 
-/** Debug paths by file name. Not every daemon serves every path. */
+/** The HTTP paths to read from each daemon, by file name in the archive. Not every daemon serves every path. */
 const debugPaths = {
   "readyz.txt": "/readyz",
   "actors.json": "/debug/actors",
@@ -55,7 +55,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the status lacks Service ${next} and all Services after it`]
+      return [`${name}: the collected status is incomplete: the Services from ${next} on are missing`]
     files[`status-${page}.json`] = body = answer.body
   }
 }
@@ -74,7 +74,8 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
         isReachable = false
         break
       }
-      // The body of a 503 from /readyz names the cause. A 404 is normal for the controller's status and a disabled history.
+      // Keep the body of /readyz even for a 503, because it names the cause. A 404 from /debug/ is no error: the controller has
+      // no status page, and the history may be disabled.
       if (result.status === 200 || path === "/readyz") files[file] = result.body
       else if (!(result.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)

@@ -1,7 +1,7 @@
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** Removes secrets from objects and texts by their position. Pure. */
+// Redacts secrets in objects and texts. A secret is recognized by its context, such as a field named `password`.
 
 /** Called for each removed secret. `isCertain` is true if it came from a field for secrets that only administrators write. */
 export type RedactedSecretCallback = (secret: string, isCertain: boolean) => void
@@ -103,7 +103,7 @@ function walk(value: unknown, onSecret: RedactedSecretCallback): unknown {
   if (!isObject(value)) return value
   const variable = asString(value["name"])
   const entries = Object.entries(value).map(([key, member]): [string, unknown] => {
-    // This covers the object's own annotations and those of a Pod template.
+    // Redact annotations at any depth, to include the annotations of a Pod template.
     if (key === "annotations" && isObject(member)) return [key, redactAnnotations(member, onSecret)]
     if ((key === "args" || key === "command") && Array.isArray(member)) return [key, redactArguments(member, onSecret)]
     const isSecret = key === "value" ? isSecretName(variable) : isSecretName(key)

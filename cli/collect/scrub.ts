@@ -1,8 +1,11 @@
-/** Length limits of the secrets that are searched for. */
+/** Secrets that are shorter or longer than these limits are not searched for in other files. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/** Stricter limits for suspected secrets, which any tenant can put into an annotation. */
+/**
+ * Limits for strings that are only suspected to be secrets. They are stricter, because any user can put such strings into an
+ * annotation.
+ */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
@@ -45,7 +48,7 @@ export class SecretScrubber {
 
   #addOne(secret: string, isCertain: boolean): void {
     if (secret.length < minLength || secret.length > maxLength || secret.startsWith("<redacted")) return
-    // Skip plain words: removing "kubernetes" everywhere would ruin the archive.
+    // Ignore a suspected secret that looks like a plain word. Redacting "kubernetes" everywhere would make the archive useless.
     if (!isCertain && !(secret.length >= 8 && /[^a-z-]/.test(secret))) return
     if (!isCertain && secret.length > maxUncertainLength) {
       this.#skipped++
@@ -84,7 +87,7 @@ function listBase64Forms(bytes: Buffer): readonly string[] {
       .toString("base64")
       .replace(/={1,2}$/, "")
     const from = Math.ceil((offset * 8) / 6)
-    // The last character may include bits of the following byte.
+    // Drop the last base64 character if it also encodes bits of whichever byte follows the secret.
     const to = ((offset + bytes.length) * 8) % 6 === 0 ? encoded.length : encoded.length - 1
     const inner = encoded.slice(from, to)
     return inner.length < minLength ? [] : [inner, inner.replaceAll("+", "-").replaceAll("/", "_")]

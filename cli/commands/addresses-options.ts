@@ -5,7 +5,9 @@ import { addClusterScopedOptions, addInstallationOptions } from "../connect-opti
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
   addClusterScopedOptions(
-    addInstallationOptions(addresses.command("export").description("Print all assigned and retained addresses")),
+    addInstallationOptions(
+      addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
+    ),
     "refuse",
   )
     .notes(`
@@ -14,7 +16,9 @@ Also works in a cluster that runs MetalLB.
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runExportCommand(options)))
   addClusterScopedOptions(
-    addInstallationOptions(addresses.command("import").description("Retain exported addresses for their Services")),
+    addInstallationOptions(
+      addresses.command("import").description("Reserve the addresses in an export file for their Services"),
+    ),
     "refuse",
   )
     .requiredOption("-f, --filename <path>", "output of troupe addresses export, or - for standard input")

@@ -5,9 +5,9 @@ import { addInstallationOptions, addServiceOptions, daemonSelectionHelp } from "
 /** Adds `troupe capture`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
   addServiceOptions(addInstallationOptions(program.command("capture <target...>")))
-    .description("Capture the control traffic of an address on all nodes")
+    .description("Capture an address's ARP, NDP, BGP and BFD packets")
     .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")
-    .option("--nodes <names>", "Only these nodes, separated by commas")
+    .option("--nodes <names>", "Capture only on these nodes (comma-separated)")
     .option("--seconds <number>", "Stop after this time (default: at Ctrl-C)")
     .option("--packets <number>", "Stop after this many packets", "100000")
     .notes(`

@@ -76,7 +76,7 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
   })
 }
 
-/** Prints a node's problem, unless it is the same as before. */
+/** Prints a capture error of a node, unless the node's previous error was the same. */
 function reportProblem(problems: Map<string, string>, node: string, problem: string): void {
   if (problems.get(node) !== problem) printError(`troupe: ${node}: ${problem}`)
   problems.set(node, problem)

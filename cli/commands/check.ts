@@ -34,7 +34,7 @@ const wanted: readonly Collection[] = [
   { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 
-/** Resources that an installation creates and that need elevated rights. */
+/** The resources, as [API group, resource], that the user must be allowed to create in order to install Troupe. */
 const created = [
   ["", "namespaces"],
   ["apps", "daemonsets"],

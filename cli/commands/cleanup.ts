@@ -21,7 +21,7 @@ export interface CleanupOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
-/** An object, condition or taint of Troupe, with the request that removes it. */
+/** An object, condition or taint that Troupe left in the cluster, with the API request that removes it. */
 interface Leftover {
   readonly subject: string
   readonly removal: ApiRequest
@@ -30,7 +30,8 @@ interface Leftover {
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
 /**
- * The age after which a Lease has no running holder. The leader renews it every few seconds, and releases it on exit.
+ * If the controller's Lease has not been renewed for this long, no controller is running. A running leader renews the Lease
+ * every few seconds.
  */
 const staleMs = 60_000
 

@@ -6,10 +6,10 @@ export function addCollectCommand(program: TroupeCommand, exit: (code: number) =
   addClusterScopedOptions(addInstallationOptions(program.command("collect")))
     .description("Create a support archive, without secrets")
     .option("--out <file>", "Output file, or - (default: troupe-collect-<time>.tar.gz)")
-    .option("--since <duration>", "Only logs newer than this, such as 90m (default: all)")
+    .option("--since <duration>", "Collect only logs newer than this duration, such as 90m (default: all)")
     .option("--max-log-size <MiB>", "Size limit of each log. The newest part is kept", "10")
     .option("--max-size <MiB>", "Size limit of all files, before compression", "500")
-    .option("--socket <path...>", "Also query these debug sockets")
+    .option("--socket <path...>", "Also collect from the daemons at these debug sockets")
     .option("--local", "Include this host's network state, and query the daemon that runs on it")
     .notes(`
 The archive contains the metallb.io resources, Services, EndpointSlices, Nodes and Namespaces; the Pods, workloads, ConfigMaps,

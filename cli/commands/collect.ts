@@ -103,7 +103,7 @@ async function collectAll(
   const { namespace } = context
   const version = await connection?.request({ verb: "get", path: "/version", resource: "version" })
   if (version && !version.ok) context.errors.push(`the cluster: ${version.error.message}`)
-  // Continue if the API server refused this request, but not if it is unreachable.
+  // Read the objects even if the API server refused the version request. Skip them only if the server is unreachable.
   const cluster = version?.ok || version?.error.kind === "refused" ? connection : undefined
   const lists = cluster ? await readObjects(cluster, context) : []
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
@@ -287,7 +287,7 @@ async function addLocal(context: CollectContext): Promise<void> {
 
 async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
   const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
-  // Without a cluster, only --socket and --local give something to collect.
+  // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster
 }

@@ -46,7 +46,7 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
       await setTimeout(pollMs)
       status = await requestDrain(speaker.at, "status", false)
     }
-    // After an undrain, the speaker has not yet decided which Services it announces.
+    // Hide the Services and routes after an undrain, because the speaker has not yet decided what to announce.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
     if (isStructuredOutput(options.output)) printStructured(options.output, shown)
     else print(describeDrain(shown))
@@ -79,7 +79,10 @@ function selectOnlySpeaker(daemons: readonly Daemon[]): Daemon {
   return only
 }
 
-/** Sends the action to a debug socket directly. In a cluster, changes the node's taint and reads the status. */
+/**
+ * Drains or undrains a speaker, or reads its drain status. Uses the speaker's debug socket if there is one. In a cluster,
+ * changes the Node's drain taint instead.
+ */
 async function applyAction(
   { name, at }: Daemon,
   action: "status" | "drain" | "undo",

@@ -36,7 +36,7 @@ function describeNode({ node, dead, reasons }: DeadNodesStatus["nodes"][number],
   const reason = reasons.join("; ")
   if (!dead) return `${node} does not count as dead: ${reason}`
   const consequence = isFencing
-    ? "Its Pods get no requests from Services until it answers again."
-    : "Its Pods get requests until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes them at once."
+    ? "The node's Pods get no Service traffic until the node responds again."
+    : "The node's Pods get Service traffic until Kubernetes detects the failure, after about 40 s. --dead-node-endpoints=fence removes their endpoints at once."
   return `${node} counts as dead${reason === "" ? "" : `: ${reason}`}\n${consequence}`
 }

@@ -109,7 +109,7 @@ interface SpeakerError {
   readonly failure: string
 }
 
-/** Reads a speaker's status. An error becomes part of the explanation. */
+/** Reads a speaker's status for one Service. Returns an error as `failure` instead of throwing it. */
 async function querySpeaker({ name, at }: Daemon, service: string): Promise<Answer> {
   try {
     const status = await fetchSpeakerStatus(at, { service })

@@ -111,7 +111,7 @@ const listNodes: Listing = (model, couldRead) =>
 const formatSessionsUp = (sessions: readonly SessionModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
-/** The rows of `troupe get`, by resource type. */
+/** The functions that build the table rows of `troupe get`, by resource type. */
 export const resourceListings: Readonly<Record<ResourceType, Listing>> = {
   service: listServices,
   pool: listPools,

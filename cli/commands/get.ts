@@ -97,7 +97,10 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
   })
 }
 
-/** Reads the requested resources and related ones. Errors for related ones are returned in `readErrors`, by kind. */
+/**
+ * Lists the resources of the requested type, and the related kinds that the table's columns need. Errors for the related kinds
+ * are returned in `readErrors`.
+ */
 async function read(cluster: Cluster, type: ResourceType, name: string | undefined, options: GetOptions) {
   const { troupeNamespace: installNamespace, selector = "" } = options
   const { pools, peers } = configurationCollections(installNamespace)

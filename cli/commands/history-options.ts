@@ -27,7 +27,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
       ),
     )
   addDaemonOptions(history.command("replay [files...]"))
-    .description("Recompute past decisions and show those that differ")
+    .description("Recompute recorded decisions, and show any that now differ")
     .addOption(createOutputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node

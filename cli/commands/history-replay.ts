@@ -32,7 +32,7 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
-    if (unknown > 0) print(`${unknown} cannot be replayed because their inputs were not recorded`)
+    if (unknown > 0) print(`${unknown} decisions cannot be replayed because their inputs were not recorded`)
   }
   for (const error of silent) printError(`troupe: ${error}`)
   if (differences.length > 0) return exitCode.failed
@@ -56,7 +56,7 @@ function replayRecording({ name, entries }: HistoryRecording): ReplayResult {
     // The recording comes from an incompatible version, or was edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
-      `${name}: cannot read the recorded inputs (written by version ${version}): ${describeSystemError(thrown)}`,
+      `${name}: cannot read the recorded decision inputs (written by version ${version}): ${describeSystemError(thrown)}`,
     )
   }
 }
@@ -69,7 +69,7 @@ const formatDifference = ({ by, was, now }: ReplayDifference & { readonly by: st
 function describeNow(now: ReplayDifference["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
-  if (now.kind === "release") return "releases the Service's addresses first"
+  if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
   return `requests ${description} from pool ${now.pool}, which the recorded decision did not`
 }

@@ -35,7 +35,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
   const names = await resolveSubjects(target, options)
   return withDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
-    // The state at a given time depends on all earlier entries.
+    // With --at, fetch the whole history, because the state at that time is rebuilt from all earlier entries.
     const { entries, responses, silent, subjects } = await queryHistories(
       names,
       daemons,
@@ -52,7 +52,7 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
   })
 }
 
-/** Returns the names to search for. An empty list means everything. */
+/** Returns the Services, addresses, nodes or BGPPeers by which to filter the history. An empty list selects all entries. */
 async function resolveSubjects(
   { type = "service", name }: CommandTarget,
   options: HistoryOptions,
@@ -70,7 +70,7 @@ async function resolveSubjects(
 
 interface QueryResult extends Histories {
   readonly entries: readonly SourcedHistoryEntry[]
-  /** The queried names, including the addresses of Services. */
+  /** The names by which the history was filtered, plus the addresses of the named Services. */
   readonly subjects: readonly string[]
 }
 

@@ -6,7 +6,7 @@ export function addLabCommand(program: TroupeCommand, exit: (code: number) => vo
   program
     .command("lab")
     .description("Run a test cluster on this machine, without Kubernetes")
-    .option("--name <name>", "Name of the lab, to run several at a time", "lab")
+    .option("--name <name>", "Name of the lab. Labs with different names can run at the same time", "lab")
     .option("--nodes <n>", "Number of nodes, 1 to 9", Number, 3)
     .addOption(
       new Option("--network <kind>", "Network between the nodes")

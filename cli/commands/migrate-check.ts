@@ -80,9 +80,7 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
     describeInstallation(installed),
     ...migrationImpacts.flatMap((impact) => formatFindingSection(titles[impact], byImpact[impact] ?? [])),
     "",
-    ready
-      ? "Nothing was changed. The next command:"
-      : "Nothing was changed. After you have resolved the findings above:",
+    ready ? "Nothing was changed. Next step:" : "Nothing was changed. After you have resolved the findings above:",
     next.replace(/^/gm, "  "),
   ].join("\n")
 }

@@ -14,7 +14,7 @@ import { isStructuredOutput, printStructured } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
-/** Selects a cluster, or with `state` files that contain its objects. */
+/** Options that say where to read objects from: a cluster, or the files given with `--state`. */
 export interface ClusterOrFilesOptions extends ClusterOptions {
   readonly state?: readonly string[]
 }
@@ -41,7 +41,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   throwFirst([...files.errors, ...files.unrendered])
   if (manifests.length === 0)
     throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
-  // The installation's namespace takes precedence, because resources elsewhere would not be read.
+  // Prefer the namespace in which Troupe runs to the one in the files, because Troupe ignores resources in other namespaces.
   const state = options.state && (await readState(options.state))
   const installNamespace =
     options.troupeNamespace ??
@@ -68,7 +68,7 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
   return { ...manifest, object: { ...object, metadata: { namespace, ...getObjectAt(object, "metadata") } } }
 }
 
-/** Throws the first error, if any. A plan of only the valid files would mislead. */
+/** Throws the first file error, if there is one. A plan that skipped the invalid files would be misleading. */
 function throwFirst([error]: readonly FileError[]): void {
   if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }
@@ -99,7 +99,7 @@ export async function readCurrentObjects(
   return { objects: createObjectSet(objects, installNamespace), namespace, warnings }
 }
 
-/** The objects of a cluster, with the errors of optional lists in `warnings`. */
+/** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
 export interface CurrentObjects {
   readonly objects: ObjectSet
   /** The default namespace for Services. */

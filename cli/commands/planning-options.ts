@@ -23,7 +23,7 @@ const createStateOption = () =>
     clusterFlags,
   )
 
-/** Adds the commands that compute from resources: `config check`, `plan`, `explain` and `migrate`. */
+/** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
 export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
   addClusterScopedOptions(addClusterOptions(config.command("check")))
@@ -47,11 +47,11 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .description("Show how applying manifests would change each Service")
     .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
     .addOption(createRecursiveOption())
-    .option("-n, --namespace <name>", "Namespace for Services that have none in their manifest")
+    .option("-n, --namespace <name>", "Default namespace for Services in the manifests")
     .addOption(createTroupeNamespaceOption())
     .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
-    .option("--exit-code", "Also exit with 2 if a Service would change")
+    .option("--exit-code", "Also exit with code 2 if the manifests would change a Service")
     .addOption(createOutputOption())
     .notes(`${clusterSelectionHelp}
 
@@ -105,7 +105,7 @@ Exit code: 0 ready; 2 action is needed first, or a setting would be lost; 1 the 
     .command("configmap")
     .description("Convert the ConfigMap of MetalLB before 0.13 to resources")
     .addOption(new Option("-f, --filename <path>", "File with the ConfigMap, or -").makeOptionMandatory())
-    .option("--only-data", "The file holds only the value of the ConfigMap's key config")
+    .option("--only-data", "The file contains only data.config, not the whole ConfigMap")
     .option("--out <file>", "Output file (default: standard output)")
     .notes(`
 Reports renamed objects and ignored keys on standard error.

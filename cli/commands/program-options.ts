@@ -10,7 +10,7 @@ import {
 export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
   addClusterScopedOptions(addDaemonOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
-    .option("--client", "Only the version of this command")
+    .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputOption())
     .notes(`${daemonSelectionHelp}
 

@@ -70,7 +70,7 @@ async function readClusterReport(options: StatusOptions): Promise<Report> {
     return { statuses: gathered.statuses, ...checkCluster(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
-    // The speakers may be reachable although the objects cannot be read.
+    // The cluster's objects cannot be read, but the speakers may still be reachable. Check only the speakers.
     const report = await readSpeakerReport(options)
     const message = `the Services, the controller and the configuration (${thrown.message})`
     return { ...report, checks: [...report.checks, { result: "unknown", message }] }
@@ -114,7 +114,7 @@ export async function runStatusCommand(options: StatusOptions): Promise<number> 
   return summary.exitCode
 }
 
-/** Runs a subcommand. `show` prints the speakers' answers and returns its checks. */
+/** Runs a subcommand of `troupe status`. `show` prints the speakers' statuses, and returns the results of its health checks. */
 async function showSpeakers(
   options: StatusOptions,
   show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],

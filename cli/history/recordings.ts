@@ -31,6 +31,6 @@ export function readRecording(file: string): HistoryRecording {
   return { name: whole?.name ?? file, entries }
 }
 
-/** Keeps the values that are valid entries or recorded inputs. */
+/** Parses the values of a history file. Keeps history entries and recorded decision inputs, and drops everything else. */
 export const parseRecordedEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
   values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))

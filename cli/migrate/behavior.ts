@@ -9,7 +9,7 @@ import { type DetectedInstallation, isOlderThan } from "./installed.ts"
 import type { WorkloadSettings } from "./settings.ts"
 import type { MigratedWorkload } from "./workloads.ts"
 
-/** The input of `checkBehaviorChanges`. */
+/** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
 export interface BehaviorCheckInput {
   readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
@@ -19,12 +19,15 @@ export interface BehaviorCheckInput {
   readonly usesBuiltInBgp: boolean
 }
 
-/** A rule of the installed MetalLB that Troupe does not have. The versions are from MetalLB's release notes. */
+/**
+ * A behavior of the installed MetalLB version that is different in Troupe. The version numbers come from MetalLB's release
+ * notes.
+ */
 interface BehaviorChange {
   readonly isApplicable: boolean
   readonly impact: MigrationImpact
   readonly kind: string
-  /** The objects that the change affects. */
+  /** The names of the objects that behave differently after the migration. */
   readonly names: readonly string[]
   readonly text: string
 }
@@ -36,7 +39,7 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
-      "Changes of behavior are known only for 0.13 to 0.16.",
+      "This check knows the differences from Troupe only for MetalLB 0.13 to 0.16.",
     )
   const wasLabelIgnored = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before

@@ -27,8 +27,8 @@ export interface MigrationCheck {
 }
 
 /**
- * Compares an installed MetalLB with the result of migrating to Troupe `version`. `unreadable` holds the errors of
- * optional lists. Performs no I/O.
+ * Predicts what changes if Troupe `version` replaces the installed MetalLB. `unreadable` has an error message for each optional
+ * kind that could not be listed. Performs no I/O.
  */
 export function checkMigration(
   objects: readonly JsonObject[],
@@ -41,7 +41,7 @@ export function checkMigration(
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = findKeptFrr(release)
-  // `checkBehaviorChanges` reports AddressPools, which Troupe does not read.
+  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkBehaviorChanges` reports these objects.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
@@ -104,7 +104,11 @@ function* checkInstallation(
 function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
-    yield createMigrationFinding("same", "BGP backend", "FRR stays in the speaker Pods. Each session restarts once.")
+    yield createMigrationFinding(
+      "same",
+      "BGP backend",
+      "FRR stays in the speaker Pods. Each BGP session restarts once.",
+    )
   else if (bgp === "native")
     yield createMigrationFinding("same", "BGP backend", "BGP stays built into the speaker. Each session restarts once.")
   else
@@ -117,7 +121,10 @@ function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefin
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/** Returns the FRR backend that the release's values keep. Defaults of MetalLB's chart do not carry over. */
+/**
+ * Returns the FRR backend that stays in use after the migration, if any. FRR stays only if the release's values enable it
+ * explicitly.
+ */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -213,7 +220,7 @@ function* checkServices(
     yield createMigrationFinding(
       "same",
       "Services",
-      `With this configuration they keep their addresses (${unchangedCount} compared).`,
+      `The migration changes no Service's address (${unchangedCount} compared).`,
     )
 }
 

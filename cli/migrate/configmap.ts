@@ -10,11 +10,11 @@ import { ConversionError, LegacyConfigSection } from "./read.ts"
 import { convertToResources } from "./resources.ts"
 
 export interface ConfigMapConversion {
-  /** The resources in output order. */
+  /** The generated custom resources, in the order in which they are printed. */
   readonly resources: readonly JsonObject[]
   /** Messages about renamed objects. */
   readonly changes: readonly string[]
-  /** Unknown keys, which are probably typos. */
+  /** The keys of the old configuration that the conversion does not know. They are probably typos. */
   readonly unknown: readonly string[]
 }
 

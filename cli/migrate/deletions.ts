@@ -6,7 +6,10 @@ import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
-/** Names of the objects of MetalLB's chart that Troupe's chart renders too, by kind. */
+/**
+ * Patterns by kind for the names of objects that both MetalLB's chart and Troupe's chart render. The upgrade keeps these
+ * objects.
+ */
 const replacedNames: Readonly<Record<string, RegExp>> = {
   ClusterRole: roles,
   ClusterRoleBinding: roles,
@@ -25,7 +28,9 @@ const replacedNames: Readonly<Record<string, RegExp>> = {
   ValidatingWebhookConfiguration: /^metallb-webhook-configuration$/,
 }
 
-/** The templates of MetalLB's charts 0.13 to 0.16. Any other one was added to a copy of the chart. */
+/**
+ * Matches the template files of MetalLB's charts 0.13 to 0.16. Any other template was added by the user to a copy of the chart.
+ */
 const upstreamTemplates =
   /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
 

@@ -16,7 +16,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield createMigrationFinding(
       "first",
       "k3s ServiceLB",
-      "It manages the same Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
+      "ServiceLB also manages LoadBalancer Services, and would overwrite their addresses. Start the k3s servers with --disable=servicelb",
     )
 
   const vip = [...listKind("DaemonSet"), ...listKind("Pod")].find((workload) =>
@@ -26,7 +26,7 @@ export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<Migr
     yield createMigrationFinding(
       "first",
       `kube-vip, ${formatName(vip)}`,
-      "It manages the same Services, and would overwrite their addresses. Set its variable svc_enable to false",
+      "kube-vip also manages LoadBalancer Services, and would overwrite their addresses. Set its environment variable svc_enable to false",
     )
 
   const proxy = listKind("ConfigMap").find((configMap) => getObjectAt(configMap, "metadata")["name"] === "kube-proxy")

@@ -1,9 +1,9 @@
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 
-/** The two daemons, by their container names. */
+/** The names of MetalLB's two components, which are also the names of their containers. */
 export const metallbComponents = ["controller", "speaker"] as const
-/** The name of a daemon. */
+/** A component of MetalLB or Troupe: "controller" or "speaker". */
 export type MetallbComponent = (typeof metallbComponents)[number]
 
 /** An installation of MetalLB or Troupe, as read from its workloads. */

@@ -35,8 +35,13 @@ export function* checkScrapeConfiguration(
     `${asString(all["prometheus.io/scheme"]) || "http"} port ${asString(all["prometheus.io/port"]) || defaultPort}`
   const [from, to, served] = [formatEndpoint(annotations, oldPort), formatEndpoint(next, port), `https port ${port}`]
   const subject = `${component} scrape annotations`
-  if (to !== served) yield createMigrationFinding("first", subject, `They point to ${to}. Change them to ${served}.`)
-  else if (from === to) yield createMigrationFinding("same", subject, `They point to ${to}.`)
+  if (to !== served)
+    yield createMigrationFinding(
+      "first",
+      subject,
+      `The annotations point to ${to}, but metrics are served on ${served}. Update the annotations.`,
+    )
+  else if (from === to) yield createMigrationFinding("same", subject, `The annotations point to ${to}.`)
   else yield createMigrationFinding("different", subject, `They change from ${from} to ${to}.`)
 }
 
@@ -50,7 +55,10 @@ const exportedMetrics = [
   /^metallb_(layer2_(gratuitous_sent|requests_received|responses_sent)|speaker_announced)$/,
 ]
 
-/** Checks the metric names in the user's PrometheusRules. `keepsFrrK8s`: an external frr-k8s goes on exporting its own. */
+/**
+ * Checks whether the user's PrometheusRules use metrics that the migration removes. `keepsFrrK8s` is true if an external
+ * frr-k8s stays installed and continues to export its metrics.
+ */
 export function* checkPrometheusRules(
   objects: readonly JsonObject[],
   release: HelmRelease | undefined,
@@ -88,6 +96,9 @@ export function* checkPrometheusRules(
   }
 }
 
-/** Returns MetalLB's metrics in a PromQL expression. A metric of the Go runtime counts if its selector mentions MetalLB. */
+/**
+ * Returns the names of MetalLB's metrics in a PromQL expression. Generic metrics such as `go_*` are included if their label
+ * selector contains "metallb".
+ */
 const findMetricNames = (expression: string): readonly string[] =>
   expression.match(/(?<![\w:"])((metallb|frrk8s)_[\w:]+|(go|certwatcher)_\w+(?=\s*\{[^}]*metallb))/g) ?? []

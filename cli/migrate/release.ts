@@ -71,9 +71,9 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Removes the defaults of MetalLB's chart that differ from Troupe's. Helm stores a parent's values merged with the
- * defaults of its subcharts, so the two cannot be told apart. Where Troupe's default differs, assume that the parent
- * does not set the key. That reports a change too many rather than too few.
+ * Removes the values that equal a default of MetalLB's chart where Troupe's chart has another default. Helm stores a parent
+ * chart's values merged with its subcharts' defaults, so it is unknown whether the user set such a value. Assuming that the
+ * user did not may report a change that will not happen, but hides none.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

@@ -17,7 +17,10 @@ export type WorkloadSettings = ReadonlyMap<string, string>
 
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
-/** Returns the definition of a setting, or undefined if it is not a flag of Troupe. */
+/**
+ * Returns the definition of the daemon flag that `setting` names, as `--flag` or as environment variable. Returns undefined if
+ * Troupe has no such flag.
+ */
 export const findFlag = (component: MetallbComponent, setting: string) =>
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
 
@@ -67,7 +70,7 @@ export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<s
       }),
 })
 
-/** The input of Troupe's chart. */
+/** The release name, chart name and values with which Helm would render Troupe's chart. */
 export interface HelmChartInput {
   readonly releaseName: string
   /** The chart's name: `metallb`, or the alias of the subchart. */

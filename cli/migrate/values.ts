@@ -27,14 +27,15 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     yield reportRejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
   const { enabled, external } = getObjectAt(values, "frrk8s")
-  if (enabled === true && external !== true) yield reportIgnored("frrk8s.enabled", "The speakers have BGP built in.")
+  if (enabled === true && external !== true)
+    yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
   if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
-    yield reportIgnored("speaker.bgpDebounceTimeout", "There is no FRR to reload.")
+    yield reportIgnored("speaker.bgpDebounceTimeout", "This value only delays FRR reloads, and FRR is not enabled.")
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
     const [repository, tag] = [asString(image["repository"]), asString(image["tag"])]
     const isUpstream = repository === `quay.io/metallb/${component}`
-    if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead.")
+    if (isUpstream) yield reportIgnored(`${component}.image`, "Troupe's image is used instead of MetalLB's.")
     else if (/^v0\.1\d\./.test(tag))
       yield reportIgnored(`${component}.image.tag`, `${tag} is a tag of MetalLB's image.`)
     if (!isUpstream && /metallb[/-](controller|speaker)$/.test(repository))

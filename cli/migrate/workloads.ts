@@ -42,7 +42,8 @@ export function readWorkloads(
         getObjectAt(object, "metadata")["namespace"] === namespace &&
         findDaemonContainer(object, component) !== undefined,
     )
-    // Other programs in a shared namespace also have a container named controller.
+    // Prefer a container whose spec mentions MetalLB. Other workloads in the namespace may also have a container named
+    // "controller".
     const live =
       candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
       candidates[0]
@@ -54,7 +55,7 @@ export function readWorkloads(
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
-    // A three-way merge replaces the arguments as a whole, but keeps variables that were added by hand.
+    // An upgrade replaces the container's `args` as a whole, but keeps `env` entries that were added by hand.
     const readVariables = (object: JsonObject) =>
       readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
@@ -67,7 +68,10 @@ export function readWorkloads(
   })
 }
 
-/** Settings whose change cannot affect addresses or announcements, or that have a finding of their own. */
+/**
+ * Matches the flags and environment variables whose change does not affect addresses or announcements, or that another check
+ * reports.
+ */
 const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
@@ -82,7 +86,7 @@ export function* checkSettings(
     return yield createMigrationFinding(
       "unknown",
       subject,
-      `Compare them with the output of helm template. The Pods have ${flags}.`,
+      `The running Pods set ${flags}. Compare these settings with the output of helm template.`,
     )
   }
   let unchanged = 0
@@ -90,7 +94,7 @@ export function* checkSettings(
   for (const [setting, value] of before) {
     const next = getEffectiveValue(component, after, setting)
     const isFlag = setting.startsWith("--")
-    // The value of an unknown variable may be a credential.
+    // Do not print the value of an environment variable, because it may be a credential.
     const subject = isFlag
       ? `${component} flag ${setting}${value === "true" ? "" : `=${value}`}`
       : `${component} variable ${setting}`
@@ -139,7 +143,7 @@ export function* checkPodSpec(
     affinity,
     imagePullSecrets,
     nodeSelector: Object.keys(getObjectAt(nodeSelector)).filter((label) => label !== "kubernetes.io/os"),
-    // This list is replaced as a whole, so entries that were added by hand are removed too.
+    // An upgrade replaces `tolerations` as a whole, so read them from the live object to include those added by hand.
     tolerations: asArray(getPodSpec(live)["tolerations"])
       .filter(isObject)
       .filter((toleration) => !isDefaultToleration(toleration)),

@@ -43,7 +43,7 @@ export function buildDashboard(): Dashboard {
   return builder.build()
 }
 
-/** Builds a variable whose "All" value also matches series without the label. */
+/** Builds a Grafana dashboard variable for a label. Its "All" value also matches series that lack the label. */
 const buildVariable = (label: string, title: string) =>
   new QueryVariableBuilder(label)
     .label(title)
@@ -90,7 +90,7 @@ function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }:
     const options = Object.fromEntries(valueNames.map((text, index) => [index, { text, index }]))
     stat.mappings([{ type: MappingType.ValueToText, options }])
   }
-  // An empty tile has the base color. Without thresholds, Grafana would turn any number from 80 red.
+  // Always set thresholds. By default, Grafana shows every value of 80 or more in red.
   if (redFrom !== undefined) return stat.thresholds(buildThresholds([0, "green"], [redFrom, "red"]))
   if (redBelow !== undefined) return stat.thresholds(buildThresholds([0, "red"], [redBelow, "green"]))
   return stat.thresholds(buildThresholds())

@@ -1,7 +1,8 @@
 import { apiGroup } from "../../common/api-group.ts"
 
-/** The dashboard's panels, row by row. `dashboard.ts` converts them to Grafana's JSON. */
+// Defines the panels of the Grafana dashboard. `dashboard.ts` converts them to Grafana's JSON.
 
+/** A PromQL query of a Grafana panel. */
 export interface PanelQuery {
   readonly expr: string
   /** The series name. `{{label}}` is replaced by the label's value. */
@@ -23,9 +24,9 @@ export interface PanelSpec {
   readonly redFrom?: number
   /** The threshold below which the panel's number is shown in red. */
   readonly redBelow?: number
-  /** Names of the values 0, 1 and so on. */
+  /** The texts that the panel shows instead of the numbers 0, 1 and so on. */
   readonly valueNames?: readonly string[]
-  /** Width of a `now` panel, in 24ths of the dashboard. Default: 8. */
+  /** The width of a single-number panel (`shows: "now"`), in Grafana's grid of 24 columns. The default is 8. */
   readonly width?: number
   /** The text that the panel shows if the query returns no series. */
   readonly emptyText?: string
@@ -74,7 +75,8 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Pools, used",
-        description: "At 100 % new Services wait for an address.",
+        description:
+          "The share of each pool's addresses that is assigned. At 100 %, the pool has no address for new Services.",
         shows: "now",
         queries: defineQuery(
           "100 * metallb_allocator_addresses_in_use_total / metallb_allocator_addresses_total",
@@ -88,7 +90,7 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Drained nodes",
-        description: "These nodes hand over their addresses and take no new ones.",
+        description: "Drained nodes hand over their addresses to other nodes, and announce no new addresses.",
         shows: "now",
         queries: defineQuery("sum by (instance, cause) (troupe_draining) > 0", "{{instance}}: {{cause}}"),
         valueNames: ["Active", "Drained"],
@@ -116,7 +118,7 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Which node announces which address",
-        description: "Layer 2: one node for each address. BGP: several nodes are normal.",
+        description: "In layer 2 mode, one node announces each address. With BGP, several nodes usually do.",
         shows: "table",
         queries: defineQuery("max by (service, ip, protocol, node) (metallb_speaker_announced)", ""),
       },
@@ -127,7 +129,7 @@ export const dashboardRows: readonly DashboardRow[] = [
     panels: [
       {
         title: "Take-overs",
-        description: "Addresses that a node took over because their previous leader stopped responding.",
+        description: "Addresses that a node took over because the node that announced them stopped responding.",
         shows: "graph",
         queries: defineQuery("sum by (reason) (increase(troupe_layer2_takeovers_total[5m]))", "{{reason}}"),
       },
@@ -142,7 +144,7 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Missed heartbeats",
-        description: "Heartbeat pings that had to be repeated. A few per cent are normal.",
+        description: "The share of heartbeats between speakers that got no answer in time. A few percent are normal.",
         shows: "graph",
         queries: defineQuery(
           "100 * sum by (instance) (rate(troupe_layer2_probes_missed_total[5m])) / sum by (instance) (rate(troupe_layer2_probes_sent_total[5m]))",
@@ -194,7 +196,7 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Routes imported from routers",
-        description: `Only with the annotation ${apiGroup}/import-prefixes on a BGPPeer.`,
+        description: `Routes are imported only from BGPPeers with the annotation ${apiGroup}/import-prefixes.`,
         shows: "graph",
         queries: defineQuery("sum by (instance) (troupe_kernel_routes)", "{{instance}}"),
       },
@@ -232,7 +234,7 @@ export const dashboardRows: readonly DashboardRow[] = [
       },
       {
         title: "Which controller assigns addresses",
-        description: "Exactly one has the value 1.",
+        description: "The leading controller has the value 1. There should be exactly one leader.",
         shows: "graph",
         queries: defineQuery("troupe_leader", "{{instance}}"),
       },

@@ -36,7 +36,7 @@ export async function fetchDebianFiles(architecture: Architecture): Promise<Laye
       files.push({ path: file === loader ? loaders[architecture] : file, content, isExecutable: true })
     }
     files.push({ path: `var/lib/dpkg/status.d/${name}`, content: execFileSync("dpkg-deb", ["--field", deb]) })
-    // Some packages link to the documentation directory of another package.
+    // A package's directory in /usr/share/doc may be a symbolic link. Its copyright file is then in another package.
     const documents = findDocumentationPackage(deb, name)
     const from = documents === name ? deb : apt.download(documents)
     const file = `share/doc/${documents}/copyright`
@@ -85,8 +85,8 @@ function createApt(architecture: Architecture): { readonly download: (name: stri
   }
   return {
     download(name) {
-      // The output is: 'URL' FILE SIZE SHA256:HASH. apt prints nothing if the file is in its working directory, so it
-      // runs in another one. Each query takes a second, so the result is cached until the lists change.
+      // apt prints `'URL' FILE SIZE SHA256:HASH`, but nothing if the file is already in its working directory, so it runs in
+      // another directory. A query takes a second, so the result is cached until the package lists change.
       const uriFile = path.join(directory, `${name}.uri`)
       if (!fs.existsSync(uriFile) || fs.statSync(uriFile).mtimeMs < fs.statSync(updateStamp).mtimeMs) {
         fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))

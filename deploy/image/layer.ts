@@ -41,14 +41,15 @@ export async function buildLayerTar(files: readonly LayerFile[]): Promise<Buffer
       pack.entry({ ...common, mode }, Buffer.from(file.content))
       continue
     }
-    // A 20-character placeholder for the attribute's 20 bytes. It is replaced below.
+    // The tar library cannot write binary attributes. Write a placeholder of the same length (20 bytes), and replace it below.
     const placeholder = createHash("sha256").update(name).digest("hex").slice(0, 20)
     capabilities.set(placeholder, encodeFileCapabilities(file.capabilities))
     pack.entry({ ...common, mode, pax: { "SCHILY.xattr.security.capability": placeholder } }, Buffer.from(file.content))
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // The library writes these values as UTF-8, which would turn each byte above 0x7f into two.
+  // Write the capability bytes over their placeholders. The tar library would encode them as UTF-8, which corrupts bytes above
+  // 0x7f.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }

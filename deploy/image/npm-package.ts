@@ -60,7 +60,7 @@ export async function extractFromTar(
   return new Map(
     wanted.map((name) => {
       const content = files.get(links.get(name) ?? name)
-      if (content === undefined) throw new Error(`the package has no ${name}`)
+      if (content === undefined) throw new Error(`the package does not contain the file ${name}`)
       return [name, content]
     }),
   )

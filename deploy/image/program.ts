@@ -15,7 +15,7 @@ export const nodeArchitecture = { amd64: "x64", arm64: "arm64" }
 /** The directory of the bundle in the image. */
 const bundleDirectory = "app"
 const mainFile = `/${bundleDirectory}/main.mjs`
-/** The file of the bundle that holds our licence and those of the bundled libraries. */
+/** The path in the image of the file with Troupe's licence and the licences of the bundled libraries. */
 export const licencesFile = "usr/share/doc/troupe/copyright"
 
 /**
@@ -55,7 +55,7 @@ const nodeModules: Plugin = {
   name: "node-modules",
   setup(build) {
     const names = new RegExp(`^(node:)?(${builtinModules.join("|")})$`)
-    // A dynamic import needs a real module.
+    // Leave a dynamic `import()` of a built-in module unchanged.
     build.onResolve({ filter: names }, ({ path, kind }) => {
       if (kind === "dynamic-import") return { path, external: true }
       return { path, namespace: kind === "require-call" ? "node-required" : "node-imported", sideEffects: false }

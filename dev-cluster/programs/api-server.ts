@@ -88,7 +88,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
     children.push(startEtcd(found.etcd, directory))
     const [token = ""] = writeCredentials(directory, [adminUser]).values()
     const audit = buildAuditArguments(directory)
-    // Another process may take the free port first.
+    // Retry with a new port, because another process may bind the free port before the API server does.
     for (let attempt = 1; ; attempt++) {
       const port = await findFreePort()
       const kubeconfig = path.join(directory, "kubeconfig")
@@ -139,7 +139,7 @@ function copyData(etcd: ChildProcess | undefined, directory: string): () => void
 /** Starts etcd on Unix sockets, which avoids port conflicts. */
 function startEtcd(program: string, directory: string): ChildProcess {
   const peer = "http://127.0.0.1:2380"
-  // A killed etcd leaves its sockets behind.
+  // Remove the socket files that a killed etcd may have left behind.
   for (const socket of ["etcd.sock:0", "peer.sock:0"]) rmSync(path.join(directory, socket), { force: true })
   return launch(
     program,
@@ -198,7 +198,7 @@ const buildLoopbackArguments = (port: number): readonly string[] => [
 
 function launch(command: string, args: readonly string[], directory: string, name: string): ChildProcess {
   const log = openSync(path.join(directory, `${name}.log`), "a")
-  // Proxy variables are not passed on.
+  // Use a minimal environment, so that the child does not inherit HTTP_PROXY and similar variables.
   const env = { PATH: process.env["PATH"] ?? "", HOME: directory }
   const child = spawn(command, args, { cwd: directory, env, stdio: ["ignore", log, log] })
   closeSync(log)

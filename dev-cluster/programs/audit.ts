@@ -32,7 +32,7 @@ export function readAuditedCalls(directory: string): readonly ApiCall[] {
     if (asString(target["resource"]) === "") continue
     const subresource = asString(target["subresource"])
     const verb = asString(event["verb"])
-    // A server-side apply that creates the object needs both rights.
+    // A server-side apply that creates an object is logged as `patch`, but needs the `create` permission too.
     const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
     for (const requiredVerb of isCreated ? [verb, "create"] : [verb]) {
       const call: ApiCall = omitUndefined({

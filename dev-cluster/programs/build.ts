@@ -16,7 +16,7 @@ const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module}
 export const kubernetesVersion = readModuleVersion("k8s.io/kubernetes")
 const minor = kubernetesVersion.split(".")[1] ?? ""
 
-// Version stamps, as in the upstream builds. Helm uses the Kubernetes version when it renders without a cluster.
+// Set the version variables with linker flags, as upstream builds do. `helm template` assumes this Kubernetes version.
 const stamped = {
   "k8s.io/component-base/version.gitVersion": kubernetesVersion,
   "k8s.io/component-base/version.gitMajor": "1",
@@ -40,7 +40,7 @@ export const kubernetesPrograms = defineGoPrograms({
   },
 })
 
-/** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
+/** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
 export const findMissingBuildPrerequisite = kubernetesPrograms.findMissingPrerequisite
 export const areProgramsBuilt = kubernetesPrograms.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */

@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url"
 export interface GoModule {
   /** The directory with go.mod. */
   readonly directory: string
-  /** Name of the cache directory. */
+  /** The name of the directory in which the built binaries are cached. */
   readonly name: string
   /** Files whose content is part of the cache key. */
   readonly sources: readonly string[]
@@ -21,7 +21,7 @@ export interface GoModule {
 }
 
 export interface GoPrograms {
-  /** Returns the unmet prerequisite, or undefined if the binaries are cached or can be built. */
+  /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
   readonly findMissingPrerequisite: () => string | undefined
   /** Returns true if the binaries are cached. */
   readonly isBuilt: () => boolean
@@ -29,14 +29,14 @@ export interface GoPrograms {
   readonly directory: () => Promise<string>
 }
 
-/** Returns flags for a faster build, without symbols, DWARF and inlining. */
+/** Returns `go build` flags that speed up the build by omitting symbols, debug information and inlining. */
 export const getFastBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...stamps].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
-/** Returns the functions that check and build a module's binaries. It builds nothing itself. */
+/** Returns functions that build a Go module's binaries on demand and check the build cache. This call builds nothing. */
 export function defineGoPrograms(module: GoModule): GoPrograms {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
@@ -84,7 +84,7 @@ export function defineGoPrograms(module: GoModule): GoPrograms {
   return { findMissingPrerequisite, isBuilt: () => existsSync(getCachePath()), directory }
 }
 
-/** If `url` is the main module, builds the binaries and prints their directory. */
+/** Builds the binaries and prints their directory if the module at `url` is the script that Node.js was started with. */
 export async function buildIfMain(
   url: string,
   description: string,

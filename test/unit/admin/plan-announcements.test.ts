@@ -171,7 +171,7 @@ test("assumptions are listed as notes", (t) => {
     "no speaker Pod was found, so every node is assumed to run one",
   ])
   t.deepEqual(change([node("n1"), speaker("n1"), wide, service("late")], peer("p")).services[0]?.notes, [
-    "this change is already pending, regardless of these manifests",
+    "the controller will make this change even if these manifests are not applied",
   ])
 })
 

@@ -162,7 +162,7 @@ metadata: {name: bgpextras, namespace: ${namespace}}
 data: {extras: ${text}}
 ---`
   const warning =
-    "warning 5 ConfigMap metallb-system/bgpextras data.extras: this FRR configuration has no effect in this BGP mode"
+    "warning 5 ConfigMap metallb-system/bgpextras data.extras: this FRR configuration is ignored unless the BGP mode is frr"
   t.deepEqual(check(extras("metallb-system", "route-map x")), [warning])
   t.deepEqual(check(extras("metallb-system", "route-map x"), { mode: "frr" }), [])
   t.deepEqual(check(extras("metallb-system", '""') + extras("elsewhere", "route-map x")), [])
@@ -221,7 +221,7 @@ data:
     [
       "warning 2 BGPPeer metallb-system/p apiVersion: v1beta1 is deprecated, please use v1beta2",
       "10 AddressPool metallb-system/old kind: the group metallb.io has no kind AddressPool. Use an IPAddressPool and an advertisement instead",
-      "warning 16 ConfigMap metallb-system/config: This format of MetalLB before 0.13 is no longer read. Convert it with troupe migrate configmap",
+      "warning 16 ConfigMap metallb-system/config: Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with troupe migrate configmap",
     ],
   )
 })

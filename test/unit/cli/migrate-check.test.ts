@@ -53,9 +53,9 @@ THE SAME
   speaker flags and variables: 1 of 1 keep their value.
   BGP backend: BGP stays built into the speaker. Each session restarts once.
   configuration: It is valid for Troupe (1 IPAddressPool, 1 L2Advertisement).
-  Services: With this configuration they keep their addresses (1 compared).
+  Services: The migration changes no Service's address (1 compared).
 
-Nothing was changed. The next command:
+Nothing was changed. Next step:
   kubectl apply -f troupe-1.2.3.yaml`,
   )
 })
