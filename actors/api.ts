@@ -2,7 +2,7 @@ import type {
   ClusterApi,
   ReceivedServiceReport,
   ReceivedSilentNodeReport,
-  WatchSelection,
+  WatchedResourceSelection,
 } from "../config/cluster-api.ts"
 import type {
   ConfigurationFacts,
@@ -19,7 +19,7 @@ import type { ActorRef } from "../supervision/reference.ts"
  * A Kubernetes watch event, with the full state of one object or list. After each start, the API actor sends all objects, and
  * then `synced` with the keys of all Services and Nodes. The subscriber must remove the objects that are not listed.
  */
-export type ApiMessage =
+export type KubernetesWatchMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ServiceFacts | undefined }
   | { readonly kind: "endpoints"; readonly key: ServiceKey; readonly endpoints: EndpointFacts }
   | { readonly kind: "node"; readonly name: string; readonly node: NodeFacts | undefined }
@@ -31,10 +31,10 @@ export type ApiMessage =
   | { readonly kind: "connection"; readonly connected: boolean; readonly reason: string }
 
 /** The resources to watch, and the actor that receives them. */
-export interface ApiConfig {
+export interface KubernetesWatchActorConfig {
   readonly api: ClusterApi
-  readonly watched: WatchSelection
-  readonly subscriber: ActorRef<ApiMessage>
+  readonly watched: WatchedResourceSelection
+  readonly subscriber: ActorRef<KubernetesWatchMessage>
 }
 
 interface ApiState {
@@ -42,13 +42,13 @@ interface ApiState {
 }
 
 /** Watches Kubernetes resources and forwards the events to a subscriber. After each restart, it sends all objects again. */
-export const apiActor: Actor<ApiConfig, ApiState, never> = {
+export const kubernetesWatchActor: Actor<KubernetesWatchActorConfig, ApiState, never> = {
   kind: "api",
   start({ api, watched, subscriber }, context) {
     const services = new Set<ServiceKey>()
     const nodes = new Set<string>()
     const track = <K>(set: Set<K>, key: K, exists: boolean) => (exists ? set.add(key) : set.delete(key))
-    const send = (message: ApiMessage) => context.send(subscriber, message)
+    const send = (message: KubernetesWatchMessage) => context.send(subscriber, message)
     return api.watch(watched, {
       service(key, service) {
         track(services, key, service !== undefined)

@@ -3,7 +3,7 @@ import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
 import { statusWriterActor } from "./allocator/writer.ts"
-import { apiActor } from "./api.ts"
+import { kubernetesWatchActor } from "./api.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
@@ -91,7 +91,11 @@ function lead(state: ControllerState, context: Self): ControllerState {
   })
   const allocator = context.spawn({ id: "allocator", actor: allocatorActor, config, mailbox: largeMailbox })
   const watched = { services: true, configuration: true }
-  const watches = context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: allocator } })
+  const watches = context.spawn({
+    id: "api",
+    actor: kubernetesWatchActor,
+    config: { api, watched, subscriber: allocator },
+  })
   const conditions = context.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api } })
   return { ...state, children: [writer, allocator, watches, conditions], shouldLeadAfterStop: false }
 }

@@ -1,30 +1,47 @@
 import type { AnnouncerConfig } from "./announcer/wiring.ts"
-import type { GossipCommand, GossipCounters, Keyring } from "../cluster/messages.ts"
+import type { GossipCommand, GossipCounters, GossipKeyring } from "../cluster/messages.ts"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import type { ConfigurationSnapshot } from "../config/snapshot.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, Context, ThreadEntry } from "../supervision/actor.ts"
+import type { Actor, Context, ThreadEntryPoint } from "../supervision/actor.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { DesiredStateReplica } from "../supervision/desired-state.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef } from "../supervision/system.ts"
-import type { WitnessStore } from "../cluster/witness/messages.ts"
-import { witnessActor } from "../cluster/witness/witness.ts"
+import type { SplitBrainWitnessStore } from "../cluster/witness/messages.ts"
+import { splitBrainWitnessActor } from "../cluster/witness/witness.ts"
 import { announcerActor } from "./announcer/announcer.ts"
-import type { DrainStatus, ShutdownPlan } from "./announcer/drain-messages.ts"
+import type { DrainStatus, ShutdownHandOverPlan } from "./announcer/drain-messages.ts"
 import type { SplitBrainAction } from "./announcer/yield-to-witness.ts"
-import type { HandOverReply, Layer2Address, Layer2Command, Layer2TableHeader, Layer2Table } from "./layer2/messages.ts"
-import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, StatusQuery } from "./announcer/messages.ts"
-import { apiActor } from "./api.ts"
+import type {
+  AddressHandOverReply,
+  Layer2AddressRole,
+  Layer2Command,
+  Layer2TableSettings,
+  Layer2AddressTableUpdate,
+} from "./layer2/messages.ts"
+import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
+import { kubernetesWatchActor } from "./api.ts"
 import type { BfdCommand } from "./bfd/messages.ts"
-import type { PeeringThreadName, RequiredPeeringThreads, PeersCommand, PeersStatus } from "./peers/messages.ts"
+import type {
+  BgpOrBfdThreadName,
+  BgpThreadsNeededMessage,
+  PeersActorCommand,
+  BgpPeeringStatus,
+} from "./peers/messages.ts"
 import { peersActor } from "./peers/peers.ts"
 import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
-import type { ObserverRequest, ProbeCommand } from "./probe/messages.ts"
+import type { ProbeThreadRequest, ProbeCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
 import type { PasswordSecretReader } from "./peers/sessions.ts"
-import { reportsActor } from "./reports/reports.ts"
-import type { BgpCommand, PeerList, PeersUpdate, PrefixRoutes, RoutesReport } from "./session/messages.ts"
+import { speakerReportsActor } from "./reports/reports.ts"
+import type {
+  BgpCommand,
+  DesiredPeersWithoutRoutes,
+  DesiredPeersUpdate,
+  RoutesForPrefix,
+  AdvertisedRoutesReport,
+} from "./session/messages.ts"
 
 /** The settings of the speaker's supervision tree. */
 export interface SpeakerConfig
@@ -35,14 +52,14 @@ export interface SpeakerConfig
   readonly api: ClusterApi
   readonly threads: {
     /** The gossip thread. Absent if gossip is off; every Node then counts as alive. */
-    readonly gossip?: ThreadEntry<GossipCommand>
-    readonly layer2: ThreadEntry<Layer2Command>
+    readonly gossip?: ThreadEntryPoint<GossipCommand>
+    readonly layer2: ThreadEntryPoint<Layer2Command>
     /** The BGP thread. It runs while this node has a BGPPeer. With an FRR backend, it always runs. */
-    readonly bgp: ThreadEntry<BgpCommand>
+    readonly bgp: ThreadEntryPoint<BgpCommand>
     /** The BFD thread. It runs while a peer uses BFD. Absent if BFD is not available. */
-    readonly bfd?: ThreadEntry<BfdCommand>
+    readonly bfd?: ThreadEntryPoint<BfdCommand>
     /** The probe thread. It runs while `troupe diagnose` probes a Service. Absent if probing is not available. */
-    readonly observer?: ThreadEntry<ObserverRequest>
+    readonly observer?: ThreadEntryPoint<ProbeThreadRequest>
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordSecretReader }
@@ -50,7 +67,7 @@ export interface SpeakerConfig
    * The witness (an external store that detects split brains), and what to do about a split brain. Absent if none is
    * configured.
    */
-  readonly witness?: { readonly store: WitnessStore; readonly onSplit: SplitBrainAction }
+  readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeProbePorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
@@ -59,14 +76,14 @@ export interface SpeakerConfig
 
 /** The messages that the daemon sends to the speaker's root actor. */
 export type SpeakerMessage =
-  | { readonly kind: "status"; readonly query?: StatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
+  | { readonly kind: "status"; readonly query?: SpeakerStatusQuery; readonly replyTo: ActorRef<SpeakerStatus> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics> }
   /** Requests the Adj-RIB-Out of a peer. */
-  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
+  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
   /** Requests gossip's counters. There is no reply if gossip is off. */
   | { readonly kind: "gossip-counters"; readonly replyTo: ActorRef<GossipCounters> }
   /** Replaces the gossip keys during a key rotation. */
-  | { readonly kind: "keyring"; readonly keyring: Keyring }
+  | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
   /** Starts or ends a drain of this node. The setting is kept when child actors restart. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
@@ -78,16 +95,16 @@ export type SpeakerMessage =
 type Message =
   | SpeakerMessage
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
-  | { readonly kind: "bgp-thread-started"; readonly thread: PeeringThreadName }
-  | RequiredPeeringThreads
+  | { readonly kind: "bgp-thread-started"; readonly thread: BgpOrBfdThreadName }
+  | BgpThreadsNeededMessage
   /** The BGP or BFD thread has been unused for `unneededMs`. */
-  | { readonly kind: "unneeded"; readonly thread: PeeringThreadName }
+  | { readonly kind: "unneeded"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "announcer-started" | "peers-started" | "api-started" }
   | { readonly kind: "reports-started" }
   | { readonly kind: "api-exited" }
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot }
-  | Layer2Table
-  | PeersUpdate
+  | Layer2AddressTableUpdate
+  | DesiredPeersUpdate
 
 interface SpeakerState {
   readonly config: SpeakerConfig
@@ -96,8 +113,8 @@ interface SpeakerState {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   /** The state of the BGP and BFD threads. */
-  readonly bgpThreads: Readonly<Record<PeeringThreadName, "absent" | "starting" | "running">>
-  readonly peers: ActorRef<PeersCommand>
+  readonly bgpThreads: Readonly<Record<BgpOrBfdThreadName, "absent" | "starting" | "running">>
+  readonly peers: ActorRef<PeersActorCommand>
   readonly announcer: ActorRef<AnnouncerCommand>
   readonly probe: ActorRef<ProbeCommand> | undefined
   readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
@@ -105,14 +122,14 @@ interface SpeakerState {
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
   /** A copy of the layer 2 thread's address table. The announcer gets it back after a restart. */
-  readonly lastTable: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
+  readonly lastTable: DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
-  readonly lastPeers: DesiredStateReplica<PeerList, string, PrefixRoutes>
+  readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
   /**
    * The current gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first key
    * rotation.
    */
-  readonly keyring?: Keyring
+  readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
   readonly isDrained: boolean
 }
@@ -160,7 +177,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       config.witness &&
       context.spawn({
         id: "witness",
-        actor: witnessActor,
+        actor: splitBrainWitnessActor,
         config: { nodeName, store: config.witness.store },
         started: notifyStarted("witness"),
       })
@@ -174,7 +191,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       })
     const reports = context.spawn({
       id: "reports",
-      actor: reportsActor,
+      actor: speakerReportsActor,
       config: { nodeName, api },
       started: () => ({ kind: "reports-started" }),
     })
@@ -309,8 +326,8 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
   },
 }
 
-const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
-const emptyPeersStatus: PeersStatus = { sessions: [], bfd: [] }
+const noRoutes: AdvertisedRoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
+const emptyPeersStatus: BgpPeeringStatus = { sessions: [], bfd: [] }
 /** How long a status request waits for the `peers` actor. */
 const peersTimeoutMs = 500
 
@@ -323,7 +340,7 @@ async function forwardWithPeersStatus(
   request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
   context: Context<Message>,
 ): Promise<void> {
-  const reply = await context.ask<PeersCommand, PeersStatus>(
+  const reply = await context.ask<PeersActorCommand, BgpPeeringStatus>(
     peers,
     (replyTo) => ({ kind: "status", replyTo }),
     peersTimeoutMs,
@@ -333,8 +350,8 @@ async function forwardWithPeersStatus(
 
 const withThread = (
   state: SpeakerState,
-  thread: PeeringThreadName,
-  threadState: SpeakerState["bgpThreads"][PeeringThreadName],
+  thread: BgpOrBfdThreadName,
+  threadState: SpeakerState["bgpThreads"][BgpOrBfdThreadName],
 ): SpeakerState => ({ ...state, bgpThreads: { ...state.bgpThreads, [thread]: threadState } })
 
 /** The delay before an unused BGP or BFD thread is stopped. It gives the thread time to close its sessions. */
@@ -343,7 +360,7 @@ const unneededMs = 60_000
 /** Starts and stops the BGP and BFD threads on demand, because each thread uses about 14 MB of memory. */
 function onThreadDemand(
   state: SpeakerState,
-  { hasPeers, usesBfd }: RequiredPeeringThreads,
+  { hasPeers, usesBfd }: BgpThreadsNeededMessage,
   context: Context<Message>,
 ): SpeakerState {
   let next = state
@@ -361,7 +378,7 @@ function onThreadDemand(
   return next
 }
 
-function startThread(state: SpeakerState, thread: PeeringThreadName, context: Context<Message>): SpeakerState {
+function startThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: Context<Message>): SpeakerState {
   const { bgp, bfd } = state.config.threads
   const started = (): Message => ({ kind: "bgp-thread-started", thread })
   if (thread === "bgp") context.spawnThread({ id: "bgp", entry: bgp, started })
@@ -370,7 +387,7 @@ function startThread(state: SpeakerState, thread: PeeringThreadName, context: Co
   return withThread(state, thread, "starting")
 }
 
-function endThread(state: SpeakerState, thread: PeeringThreadName, context: Context<Message>): SpeakerState {
+function endThread(state: SpeakerState, thread: BgpOrBfdThreadName, context: Context<Message>): SpeakerState {
   context.stop(state[thread])
   context.send(state.peers, { kind: "thread-ended", thread })
   return withThread(state, thread, "absent")
@@ -391,7 +408,7 @@ function spawnApi({ config, announcer }: SpeakerState, context: Context<Message>
   const labelSelector = config.memberlistLabels
   return context.spawn({
     id: "api",
-    actor: apiActor,
+    actor: kubernetesWatchActor,
     config: {
       api: config.api,
       watched: omitUndefined({
@@ -447,10 +464,10 @@ async function shutDown(
 async function requestShutdownPlan(
   { config, gossip, layer2, announcer }: SpeakerState,
   context: Context<Message>,
-): Promise<ShutdownPlan | undefined> {
+): Promise<ShutdownHandOverPlan | undefined> {
   if (config.livenessConfig !== undefined && gossip !== undefined) {
-    const createRequest = (replyTo: ActorRef<ShutdownPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
-    const plan = await context.ask<AnnouncerCommand, ShutdownPlan>(announcer, createRequest, planTimeoutMs)
+    const createRequest = (replyTo: ActorRef<ShutdownHandOverPlan>): AnnouncerCommand => ({ kind: "leave", replyTo })
+    const plan = await context.ask<AnnouncerCommand, ShutdownHandOverPlan>(announcer, createRequest, planTimeoutMs)
     if (plan.ok) return plan.value
   }
   // Stop the announcer, so that it cannot send an update that reopens BGP sessions.
@@ -461,7 +478,7 @@ async function requestShutdownPlan(
 
 async function handOver(
   { layer2 }: SpeakerState,
-  { handOverCount, withoutSuccessor }: ShutdownPlan,
+  { handOverCount, withoutSuccessor }: ShutdownHandOverPlan,
   context: Context<Message>,
 ): Promise<void> {
   const logFields = { op: "shutdown", event: "handOver" }
@@ -476,7 +493,7 @@ async function handOver(
   if (handOverCount === 0) return
   const { clock } = context.environment
   const fromMs = clock.monotonicMs()
-  const done = await context.ask<Layer2Command, HandOverReply>(
+  const done = await context.ask<Layer2Command, AddressHandOverReply>(
     layer2,
     (replyTo) => ({ kind: "await-hand-over", replyTo }),
     leaveMs,

@@ -1,20 +1,20 @@
 import { UserError } from "../common/user-error.ts"
 import {
-  type AddressRecords,
-  formatAddressRecords,
-  maxRecordBytes,
-  parseAddressRecords,
-  retentionConfigMap,
+  type AddressRetentionRecords,
+  formatAddressRetentionRecords,
+  maxRetentionRecordsBytes,
+  parseAddressRetentionRecords,
+  addressRetentionConfigMapName,
 } from "../config/address-records.ts"
 import type { ConfigMapStore } from "../config/config-map-store.ts"
 import type { ServiceKey } from "../config/facts.ts"
 import { hasSameAddresses } from "../decisions/allocation/families.ts"
 import { parseCurrentAddresses } from "../decisions/allocation/request.ts"
-import type { Cluster } from "../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../kubernetes/client/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { toServiceFacts } from "../kubernetes/client/facts/service.ts"
-import { noLog } from "../kubernetes/client/log.ts"
+import { silentClientLogger } from "../kubernetes/client/log.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { listCollection } from "./manifests/cluster.ts"
 
@@ -24,8 +24,10 @@ const maxAttempts = 5
  * Returns the addresses of all LoadBalancer Services, and the retained addresses of deleted ones. Also works with MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function exportAddresses(cluster: Cluster, namespace: string): Promise<AddressRecords> {
-  const { records } = await readRecords(openConfigMapStore(cluster, namespace, retentionConfigMap, noLog))
+export async function exportAddresses(cluster: ApiServerClient, namespace: string): Promise<AddressRetentionRecords> {
+  const { records } = await readRecords(
+    openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, silentClientLogger),
+  )
   for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
   return records
 }
@@ -36,16 +38,16 @@ export async function exportAddresses(cluster: Cluster, namespace: string): Prom
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function importAddresses(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   namespace: string,
-  imported: AddressRecords,
+  imported: AddressRetentionRecords,
   nowMs: number,
 ): Promise<readonly string[]> {
   const assigned = await listAssignments(cluster)
   const conflicts = findConflicts(imported, assigned)
   const accepted = [...imported].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
-  const store = openConfigMapStore(cluster, namespace, retentionConfigMap, noLog)
+  const store = openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, silentClientLogger)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
@@ -53,17 +55,17 @@ export async function importAddresses(
     for (const [key, { addresses }] of records)
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
-    const assignments = formatAddressRecords(records)
-    if (assignments.length > maxRecordBytes)
-      throw new UserError(`Nothing was imported because the records would exceed ${maxRecordBytes} bytes.`)
+    const assignments = formatAddressRetentionRecords(records)
+    if (assignments.length > maxRetentionRecordsBytes)
+      throw new UserError(`Nothing was imported because the records would exceed ${maxRetentionRecordsBytes} bytes.`)
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
-      throw new UserError(`Cannot write ConfigMap ${namespace}/${retentionConfigMap}: ${written.error}`)
+      throw new UserError(`Cannot write ConfigMap ${namespace}/${addressRetentionConfigMapName}: ${written.error}`)
   }
 }
 
-function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
+function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
   // An address is no conflict if the imported file also lists it for the Service that has it now: the Services share it.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
@@ -82,14 +84,14 @@ function findConflicts(imported: AddressRecords, assigned: ReadonlyMap<ServiceKe
 
 async function readRecords(store: ConfigMapStore) {
   const result = await store.read()
-  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${retentionConfigMap}: ${result.error}`)
+  if (!result.ok) throw new UserError(`Cannot read ConfigMap ${addressRetentionConfigMapName}: ${result.error}`)
   return {
     stored: result.value,
-    records: new Map(parseAddressRecords(result.value?.data["assignments"] ?? "").records),
+    records: new Map(parseAddressRetentionRecords(result.value?.data["assignments"] ?? "").records),
   }
 }
 
-async function listAssignments(cluster: Cluster): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
+async function listAssignments(cluster: ApiServerClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
   const result = await listCollection(cluster, serviceCollection)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
   const all = result.objects

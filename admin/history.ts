@@ -1,19 +1,19 @@
-import type { FetchedHistory, SourcedHistoryEntry } from "../actors/history/merge.ts"
-import type { History } from "../actors/history/messages.ts"
+import type { FetchedHistory, HistoryEntryWithSource } from "../actors/history/merge.ts"
+import type { DebugHistoryResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
-import { mentionsAny } from "../actors/history/entry.ts"
+import { entryMentionsAnyName } from "../actors/history/entry.ts"
 
 /** One daemon's history, with the times of request and response. */
-export interface HistoryResponse extends FetchedHistory {
+export interface DaemonHistoryResponse extends FetchedHistory {
   readonly daemon: Daemon
-  readonly history: History
+  readonly history: DebugHistoryResponse
 }
 
 /** The histories that could be read, and the errors for the others. */
-export interface Histories {
-  readonly responses: readonly HistoryResponse[]
+export interface DaemonHistories {
+  readonly responses: readonly DaemonHistoryResponse[]
   /** One error for each daemon that did not respond. */
   readonly silent: readonly string[]
 }
@@ -27,8 +27,11 @@ const batchSize = 16
 const maxNamesInUrl = 40
 
 /** Reads the histories of the daemons. */
-export async function fetchHistories(daemons: readonly Daemon[], query: HistoryFetchOptions): Promise<Histories> {
-  const responses: HistoryResponse[] = []
+export async function fetchDaemonHistories(
+  daemons: readonly Daemon[],
+  query: HistoryFetchOptions,
+): Promise<DaemonHistories> {
+  const responses: DaemonHistoryResponse[] = []
   const silent: string[] = []
   for (let from = 0; from < daemons.length; from += batchSize) {
     const batch = daemons.slice(from, from + batchSize)
@@ -40,11 +43,14 @@ export async function fetchHistories(daemons: readonly Daemon[], query: HistoryF
 }
 
 /** Reads one daemon's history. Returns an error message if that fails. */
-export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions): Promise<HistoryResponse | string> {
+export async function tryFetchHistory(
+  daemon: Daemon,
+  query: HistoryFetchOptions,
+): Promise<DaemonHistoryResponse | string> {
   try {
     if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
-    const entries = all.history.entries.filter((entry) => mentionsAny(entry, query.subjects))
+    const entries = all.history.entries.filter((entry) => entryMentionsAnyName(entry, query.subjects))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -53,7 +59,10 @@ export async function tryFetchHistory(daemon: Daemon, query: HistoryFetchOptions
 }
 
 /** Returns `name` and, if it names a Service, the Service's addresses. Layer 2 history entries can be found only by address. */
-export function expandSubjectToAddresses(name: string, entries: readonly SourcedHistoryEntry[]): readonly string[] {
+export function listNameAndServiceAddresses(
+  name: string,
+  entries: readonly HistoryEntryWithSource[],
+): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )
@@ -61,9 +70,10 @@ export function expandSubjectToAddresses(name: string, entries: readonly Sourced
 }
 
 /** Removes the history entries that belong to other Services than `name`, such as earlier holders of its address. */
-export const filterByService = (
+export const filterHistoryByService = (
   name: string,
-  entries: readonly SourcedHistoryEntry[],
-): readonly SourcedHistoryEntry[] => entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
+  entries: readonly HistoryEntryWithSource[],
+): readonly HistoryEntryWithSource[] =>
+  entries.filter((entry) => !("service" in entry) || isService(entry.service, name))
 
 const isService = (key: string, name: string): boolean => key === name || key.endsWith(`/${name}`)

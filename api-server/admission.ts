@@ -1,12 +1,20 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
-import { type StatusCause, cloneJson, formatValue, isObject, type JsonObject, type KubeObject, omit } from "./object.ts"
+import {
+  type StatusCause,
+  cloneJson,
+  formatJsonValue,
+  isObject,
+  type JsonObject,
+  type KubeObject,
+  omit,
+} from "./object.ts"
 import { checkCelRules, hasCelRules } from "./schema/cel.ts"
 import { findTypeError } from "./schema/decode.ts"
-import { dropZeroValues, fillDefaults, pruneUnknownFields } from "./schema/prune.ts"
+import { dropZeroValues, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequestError, invalidValue, undecodableError } from "./status.ts"
+import { badRequestError, invalidValueCause, undecodableBodyError } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
@@ -14,7 +22,7 @@ const MAX_SHOWN = 1024
  * Returns a copy of a request body.
  * @throws {ApiError} 400 if it is not an object of this kind.
  */
-export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
+export function decodeRequestObject(kind: ServedKind, body: unknown): KubeObject {
   const apiVersion = getApiVersion(kind)
   if (!isObject(body)) {
     throw badRequestError(
@@ -27,11 +35,11 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
     decoded["kind"] ??= kind.kind
   }
   if (typeof decoded["kind"] !== "string" || decoded["kind"] === "") {
-    throw badRequestError(`Object 'Kind' is missing in '${stringifyExactJson(body).slice(0, MAX_SHOWN)}'`)
+    throw badRequestError(`Object 'Kind' is missing in '${stringifyLosslessJson(body).slice(0, MAX_SHOWN)}'`)
   }
   if (decoded["apiVersion"] !== apiVersion) {
     throw badRequestError(
-      `the API version in the data (${formatValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
+      `the API version in the data (${formatJsonValue(decoded["apiVersion"] ?? "")}) does not match the expected API version (${apiVersion})`,
     )
   }
   if (decoded["kind"] !== kind.kind) {
@@ -44,7 +52,7 @@ export function decodeBody(kind: ServedKind, body: unknown): KubeObject {
  * Prunes unknown fields and applies defaults. Returns the object and the paths of the unknown fields.
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
-export function normalizeObject(
+export function pruneAndDefaultObject(
   kind: ServedKind,
   object: KubeObject,
   { shouldApplyDefaults = true } = {},
@@ -54,18 +62,18 @@ export function normalizeObject(
   let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.isCustom) {
     const error = findTypeError(kind.schema, body, kind.kind)
-    if (error !== undefined) throw undecodableError(kind, error)
+    if (error !== undefined) throw undecodableBodyError(kind, error)
     if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
       if (body[half] === null) delete body[half]
       else if (body[half] !== undefined && !isObject(body[half])) {
         const problem = `json: cannot unmarshal ${typeof body[half]} into Go struct field ${kind.kind}.${half}`
-        throw undecodableError(kind, problem)
+        throw undecodableBodyError(kind, problem)
       }
     }
   }
   const result = { ...body, apiVersion: object.apiVersion, kind: object.kind, metadata } as KubeObject
-  if (shouldApplyDefaults && kind.isCustom) fillDefaults(kind.schema, result)
+  if (shouldApplyDefaults && kind.isCustom) applySchemaDefaults(kind.schema, result)
   if (shouldApplyDefaults) kind.rules.applyDefaults?.(result)
   return { object: result, unknown }
 }
@@ -84,7 +92,7 @@ export function validateObject(
     if (errors.length > 0 && hasCelRules(kind.schema)) {
       const text =
         "some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"
-      out.push(invalidValue("<nil>", "null", text))
+      out.push(invalidValueCause("<nil>", "null", text))
     }
   }
   out.push(...(kind.rules.validate?.(object, old, subresource) ?? []))

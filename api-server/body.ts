@@ -1,4 +1,4 @@
-import { parseExactJson, readExactJson } from "../common/exact-json.ts"
+import { tryParseLosslessJson, parseLosslessJson } from "../common/exact-json.ts"
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
 import { isObject } from "./object.ts"
@@ -26,12 +26,12 @@ export function readBody(request: IncomingMessage): Promise<Buffer> {
     })
     request.on("end", () => resolve(Buffer.concat(chunks)))
     request.on("error", reject)
-    request.on("close", () => reject(new ConnectionLostError()))
+    request.on("close", () => reject(new ClientDisconnectedError()))
   })
 }
 
 /** The client disconnected before its request was complete. */
-export class ConnectionLostError extends Error {}
+export class ClientDisconnectedError extends Error {}
 
 /** Returns the media type of a Content-Type header in lower case, without parameters. */
 export function parseMediaType(header: string | undefined): string {
@@ -42,9 +42,9 @@ export function parseMediaType(header: string | undefined): string {
  * Parses a JSON, YAML or protobuf body. `kindName` is used in errors.
  * @throws {ApiError} 400 or 415.
  */
-export function parseObject(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
+export function parseObjectBody(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
   if (type === "" || type === "application/json") return parseJson(bytes, kindName)
-  if (type === "application/yaml" || type === "application/x-yaml") return parseYamlText(bytes)
+  if (type === "application/yaml" || type === "application/x-yaml") return parseApplyBody(bytes)
   if (type === protobufType && !isCustom) return decodeProtobuf(bytes)
   throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(isCustom ? [] : [protobufType])])
 }
@@ -53,7 +53,7 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
   const text = bytes.toString("utf8")
   let value: unknown
   try {
-    value = readExactJson(text)
+    value = parseLosslessJson(text)
   } catch (error) {
     throw badRequestError(
       `the object provided is unrecognized (must be of type ${kindName}): couldn't get version/kind; json parse error: ${formatJsonError(text, error)} (${text.slice(0, MAX_SHOWN) || "<empty>"})`,
@@ -66,11 +66,11 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
  * Parses the YAML or JSON body of a server-side apply.
  * @throws {ApiError} 400 if it is invalid.
  */
-export function parseYamlText(bytes: Buffer): unknown {
+export function parseApplyBody(bytes: Buffer): unknown {
   let value: unknown
   try {
     const text = bytes.toString("utf8")
-    value = parseExactJson(text) ?? withNumbers(parseYaml(text, { maxAliasCount: 50, intAsBigInt: true }))
+    value = tryParseLosslessJson(text) ?? withNumbers(parseYaml(text, { maxAliasCount: 50, intAsBigInt: true }))
   } catch (error) {
     throw badRequestError(`error decoding YAML: ${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}`)
   }
@@ -92,7 +92,7 @@ function withNumbers(value: unknown): unknown {
 export function parsePatch(bytes: Buffer): unknown {
   const text = bytes.toString("utf8")
   try {
-    return checkDepth(readExactJson(text))
+    return checkDepth(parseLosslessJson(text))
   } catch (error) {
     if (error instanceof ApiError) throw error
     throw badRequestError(`error decoding patch: ${formatJsonError(text, error)}`)

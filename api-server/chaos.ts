@@ -5,7 +5,7 @@
 export type InjectedFailure = "reset" | "lost-response" | "too-many-requests" | "internal-error"
 
 /** Settings for failure injection. They can be changed while the server runs. */
-export interface FailureInjection {
+export interface FailureInjectionSettings {
   /** The delay that is injected before each response. */
   delayMs: number
   /** Share of requests that fail, 0 to 1. */
@@ -17,7 +17,7 @@ export interface FailureInjection {
 }
 
 /** Returns settings that inject no failures. */
-export function createFailureInjection(): FailureInjection {
+export function createFailureInjectionSettings(): FailureInjectionSettings {
   return {
     delayMs: 0,
     errorRate: 0,
@@ -27,8 +27,8 @@ export function createFailureInjection(): FailureInjection {
 }
 
 /** Returns the failure to inject into a request, or undefined. */
-export function drawInjectedFailure(
-  chaos: FailureInjection,
+export function pickRandomFailureToInject(
+  chaos: FailureInjectionSettings,
   method: string,
   path: string,
 ): InjectedFailure | undefined {

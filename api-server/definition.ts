@@ -1,5 +1,5 @@
 /** The fields of a CustomResourceDefinition (`apiextensions.k8s.io/v1`) that this server uses. */
-export interface ResourceDefinition {
+export interface ServedCrd {
   readonly apiVersion?: string
   readonly kind?: string
   readonly metadata?: { readonly name?: string; readonly annotations?: Readonly<Record<string, string>> }
@@ -14,7 +14,7 @@ export interface ResourceDefinition {
       readonly shortNames?: readonly string[]
       readonly categories?: readonly string[]
     }
-    readonly versions: readonly ServedDefinitionVersion[]
+    readonly versions: readonly ServedCrdVersion[]
     /**
      * The CRD's conversion settings, which are stored but ignored. Conversions are passed to the server as functions.
      */
@@ -22,7 +22,7 @@ export interface ResourceDefinition {
   }
 }
 
-export interface ServedDefinitionVersion {
+export interface ServedCrdVersion {
   readonly name: string
   readonly served: boolean
   readonly storage: boolean
@@ -77,12 +77,12 @@ export interface OpenApiSchema {
   readonly "x-kubernetes-list-type"?: string | undefined
   readonly "x-kubernetes-list-map-keys"?: readonly string[] | undefined
   readonly "x-kubernetes-map-type"?: string | undefined
-  readonly "x-kubernetes-validations"?: readonly ValidationRule[] | undefined
+  readonly "x-kubernetes-validations"?: readonly CelValidationRule[] | undefined
   readonly "x-kubernetes-patch-merge-key"?: string | undefined
   readonly "x-kubernetes-patch-strategy"?: string | undefined
 }
 
-export interface ValidationRule {
+export interface CelValidationRule {
   readonly rule: string
   readonly message?: string
   readonly messageExpression?: string

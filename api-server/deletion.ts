@@ -1,8 +1,8 @@
-import type { StoreEvent } from "./history.ts"
+import type { ObjectChangeEvent } from "./history.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { isObject, type ObjectKey, type KubeObject, getArrayAt, getStringAt, formatTimestamp } from "./object.ts"
+import { isObject, type ObjectStorageKey, type KubeObject, getArrayAt, getStringAt, formatTimestamp } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
-import type { Store } from "./store.ts"
+import type { RevisionedObjectStore } from "./store.ts"
 
 export interface DeleteOptions {
   readonly uid?: string
@@ -16,20 +16,20 @@ const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-l
  * synchronous.
  */
 export class ObjectDeleter {
-  readonly #store: Store
+  readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   /** Dependent objects, by the uid of their owner. */
-  readonly #dependents = new Map<string, Map<string, ObjectKey>>()
+  readonly #dependents = new Map<string, Map<string, ObjectStorageKey>>()
   readonly #finishing = new Set<string>()
 
-  constructor(store: Store, nowMs: () => number) {
+  constructor(store: RevisionedObjectStore, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
   }
 
   delete(
     kind: ServedKind,
-    key: ObjectKey,
+    key: ObjectStorageKey,
     options: DeleteOptions,
     isDryRun: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -56,7 +56,7 @@ export class ObjectDeleter {
   }
 
   /** Called for every event of the store, after it was written. */
-  observe(event: StoreEvent): void {
+  observe(event: ObjectChangeEvent): void {
     this.#index(event.key, event.old, event.object, event.type === "DELETED")
     if (event.key.storageKey === "/namespaces" && event.type === "MODIFIED") this.finishNamespace(event.key.name)
     if (event.type !== "DELETED") return
@@ -67,7 +67,7 @@ export class ObjectDeleter {
 
   /** Removes a terminating namespace's content, then the namespace, as far as finalizers allow. */
   finishNamespace(name: string): void {
-    const key: ObjectKey = { storageKey: "/namespaces", namespace: "", name }
+    const key: ObjectStorageKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
     for (const entry of this.#store.listKeysInNamespace(name)) {
@@ -84,7 +84,7 @@ export class ObjectDeleter {
   }
 
   #removeOrMark(
-    key: ObjectKey,
+    key: ObjectStorageKey,
     object: KubeObject,
     isNamespaceObject: boolean,
   ): { object: KubeObject; isRemoved: boolean } {
@@ -110,7 +110,7 @@ export class ObjectDeleter {
     }
   }
 
-  #index(key: ObjectKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
+  #index(key: ObjectStorageKey, old: KubeObject | undefined, object: KubeObject, isRemoved: boolean): void {
     const id = `${key.storageKey} ${key.namespace}/${key.name}`
     const before = old === undefined ? [] : getOwnerUids(old)
     const now = isRemoved ? [] : getOwnerUids(object)
@@ -121,7 +121,7 @@ export class ObjectDeleter {
       if (keys?.size === 0) this.#dependents.delete(owner)
     }
     for (const owner of now) {
-      const keys = this.#dependents.get(owner) ?? new Map<string, ObjectKey>()
+      const keys = this.#dependents.get(owner) ?? new Map<string, ObjectStorageKey>()
       keys.set(id, key)
       this.#dependents.set(owner, keys)
     }

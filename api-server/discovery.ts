@@ -4,7 +4,7 @@ import { computeStorageVersionHash } from "./names.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
-export const serverVersion: JsonObject = {
+export const kubernetesVersionInfo: JsonObject = {
   major: "1",
   minor: "36",
   emulationMajor: "1",

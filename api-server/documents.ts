@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { buildAggregatedDiscovery, buildLegacyDiscovery, serverVersion } from "./discovery.ts"
-import { negotiateFormat } from "./negotiate.ts"
+import { buildAggregatedDiscovery, buildLegacyDiscovery, kubernetesVersionInfo } from "./discovery.ts"
+import { negotiateResponseFormat } from "./negotiate.ts"
 import { buildOpenApiV2 } from "./openapi-v2.ts"
 import { buildOpenApiDocument, buildOpenApiIndex } from "./openapi.ts"
 import type { KindRegistry } from "./registry.ts"
@@ -24,7 +24,7 @@ export function serveNonResourcePath(
     return true
   }
   if (path === "/version") {
-    respondJson(response, 200, serverVersion)
+    respondJson(response, 200, kubernetesVersionInfo)
     return true
   }
   if (path === "/openapi/v2") {
@@ -49,7 +49,7 @@ export function serveNonResourcePath(
   const isDiscoveryPath = (parts[0] === "api" && parts.length <= 2) || (parts[0] === "apis" && parts.length <= 3)
   if (!isDiscoveryPath) return false
   if (parts.length === 1 && (parts[0] === "api" || parts[0] === "apis")) {
-    const wanted = negotiateFormat(request.headers.accept, true)
+    const wanted = negotiateResponseFormat(request.headers.accept, true)
     if (wanted.as === "APIGroupDiscoveryList") {
       response.setHeader("content-type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
       response.setHeader("cache-control", "public")

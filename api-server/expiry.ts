@@ -1,24 +1,28 @@
-import type { StoreEvent } from "./history.ts"
-import type { ObjectKey } from "./object.ts"
-import type { Store } from "./store.ts"
+import type { ObjectChangeEvent } from "./history.ts"
+import type { ObjectStorageKey } from "./object.ts"
+import type { RevisionedObjectStore } from "./store.ts"
 
 const EVENTS = "/events"
 
 /** Deletes Kubernetes Events that exceed the age or count limit. It runs when an Event is created. */
-export class EventExpiry {
-  readonly #store: Store
+export class ExpiredEventDeleter {
+  readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }
   /** The stored Kubernetes Events in creation order. Entries of Events that were already deleted are skipped. */
-  #queue: { readonly key: ObjectKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
+  #queue: { readonly key: ObjectStorageKey; readonly uid: string | undefined; readonly untilMs: number }[] = []
 
-  constructor(store: Store, nowMs: () => number, limits: { readonly seconds: number; readonly count: number }) {
+  constructor(
+    store: RevisionedObjectStore,
+    nowMs: () => number,
+    limits: { readonly seconds: number; readonly count: number },
+  ) {
     this.#store = store
     this.#nowMs = nowMs
     this.#limits = limits
   }
 
-  observe(event: StoreEvent): void {
+  observe(event: ObjectChangeEvent): void {
     if (event.key.storageKey !== EVENTS || event.type !== "ADDED") return
     this.#enqueue(event.key, event.object.metadata.uid)
     const now = this.#nowMs()
@@ -31,7 +35,7 @@ export class EventExpiry {
     if (ended > 0) this.#queue = this.#queue.slice(ended)
   }
 
-  #enqueue(key: ObjectKey, uid: string | undefined): void {
+  #enqueue(key: ObjectStorageKey, uid: string | undefined): void {
     this.#queue.push({ key, uid, untilMs: this.#nowMs() + this.#limits.seconds * 1000 })
   }
 }

@@ -1,14 +1,14 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 import type { ServedKind } from "./kinds/kind.ts"
 import {
   isJsonEqual,
-  getField,
+  getOwnProperty,
   isObject,
   type JsonObject,
   type KubeObject,
   type ManagedFieldsEntry,
   omit,
-  setField,
+  setOwnProperty,
 } from "./object.ts"
 
 // Conversion between stored and served versions, and comparison of objects.
@@ -36,10 +36,10 @@ export function toStorageVersion(kind: ServedKind, object: KubeObject, run: (wor
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 /** Updates an existing last-applied annotation, so that a user can return to client-side apply. */
-export function refreshLastApplied(merged: KubeObject, applied: unknown): void {
+export function updateLastAppliedAnnotation(merged: KubeObject, applied: unknown): void {
   const { annotations } = merged.metadata
   if (annotations?.[LAST_APPLIED] === undefined) return
-  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyExactJson(sortKeys(applied))}\n` }
+  merged.metadata.annotations = { ...annotations, [LAST_APPLIED]: `${stringifyLosslessJson(sortKeys(applied))}\n` }
 }
 
 /** Sorts all keys, as Go's JSON encoder does. */
@@ -47,7 +47,7 @@ function sortKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortKeys)
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const key of Object.keys(value).sort()) setField(result, key, sortKeys(getField(value, key)))
+  for (const key of Object.keys(value).sort()) setOwnProperty(result, key, sortKeys(getOwnProperty(value, key)))
   return result
 }
 

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseObject, parsePatch, parseYamlText } from "./body.ts"
+import { parseObjectBody, parsePatch, parseApplyBody } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
 import { listObjects, buildListBody } from "./list.ts"
 import type { ResponseFormat } from "./negotiate.ts"
@@ -7,47 +7,52 @@ import { getAtPath, isObject, type JsonObject, type KubeObject, getStringAt } fr
 import { applyJsonPatch } from "./patch/json.ts"
 import { applyMergePatch } from "./patch/merge.ts"
 import { applyStrategicMergePatch } from "./patch/strategic.ts"
-import { toStoreKey, type ResourceStore, type RequestTarget, type ObjectWriteResult } from "./resources.ts"
+import {
+  toObjectStorageKey,
+  type ValidatingObjectStore,
+  type ApiRequestTarget,
+  type ObjectWriteResult,
+} from "./resources.ts"
 import { handleAuthReview } from "./reviews.ts"
 import {
   badRequestError,
-  forbiddenField,
+  forbiddenFieldCause,
   invalidOptionsError,
   methodNotAllowedError,
   unsupportedMediaTypeError,
   buildStatusDetails,
 } from "./status.ts"
-import type { Store } from "./store.ts"
-import { applyScale, toScale, issueToken } from "./subresources.ts"
-import { type IncludeObject, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
+import type { RevisionedObjectStore } from "./store.ts"
+import { applyScaleSubresource, toScaleSubresource, issueDummyServiceAccountToken } from "./subresources.ts"
+import { type TableIncludeObjectPolicy, toPartialObjectMetadata, buildTableResponse } from "./table.ts"
 
-export interface ResourceRequest {
+export interface ApiResourceRequest {
   readonly method: string
-  readonly target: RequestTarget
+  readonly target: ApiRequestTarget
   readonly query: URLSearchParams
   readonly mediaType: string
   readonly body: Buffer
   readonly format: ResponseFormat
 }
 
-export interface ResourceResponse {
+export interface ApiResourceResponse {
   readonly code: number
   readonly body: JsonObject
 }
 
 /** Handles all resource requests except watches. Its methods throw `ApiError`. */
-export class ResourceHandlers {
-  readonly #store: Store
-  readonly #resources: ResourceStore
+export class ApiResourceHandlers {
+  readonly #store: RevisionedObjectStore
+  readonly #resources: ValidatingObjectStore
   readonly #nowMs: () => number
 
-  constructor(store: Store, resources: ResourceStore, nowMs: () => number) {
+  constructor(store: RevisionedObjectStore, resources: ValidatingObjectStore, nowMs: () => number) {
     this.#store = store
     this.#resources = resources
     this.#nowMs = nowMs
   }
 
-  handle(call: ResourceRequest): ResourceResponse {
+  handle(call: ApiResourceRequest): ApiResourceResponse {
     const { kind, name, namespace, subresource } = call.target
     // Requests across all namespaces are read-only.
     const isRead = call.method === "GET" || call.method === "HEAD"
@@ -67,7 +72,7 @@ export class ResourceHandlers {
       case "PUT": {
         if (name === "") throw methodNotAllowedError()
         requireVerb(call, "update")
-        const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
+        const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
         return this.#respondToWrite(
           call,
           this.#resources.update(call.target, () => body as KubeObject, { isReplace: true }),
@@ -86,7 +91,7 @@ export class ResourceHandlers {
   }
 
   /** Returns a function that renders watch events in the format that the client requested. */
-  createWatchRenderer(call: ResourceRequest): (object: KubeObject, isFirst: boolean) => JsonObject {
+  createWatchRenderer(call: ApiResourceRequest): (object: KubeObject, isFirst: boolean) => JsonObject {
     const { as, version } = call.format
     // An invalid query must fail before the watch starts.
     parseIncludeObject(call.query)
@@ -96,9 +101,9 @@ export class ResourceHandlers {
       this.#toTable(call, [object], { resourceVersion: object.metadata.resourceVersion }, isFirst)
   }
 
-  #create(call: ResourceRequest): ResourceResponse {
+  #create(call: ApiResourceRequest): ApiResourceResponse {
     const { kind } = call.target
-    const body = parseObject(call.body, call.mediaType, kind.kind, kind.isCustom)
+    const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
       const review = handleAuthReview(
         kind.resource,
@@ -110,28 +115,32 @@ export class ResourceHandlers {
     return this.#respond(call, 201, this.#resources.create(call.target, body))
   }
 
-  #handleScale(call: ResourceRequest): ResourceResponse {
+  #handleScale(call: ApiResourceRequest): ApiResourceResponse {
     const target = { ...call.target, subresource: "" }
-    const respond = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScale(object) })
+    const respond = (object: KubeObject): ApiResourceResponse => ({ code: 200, body: toScaleSubresource(object) })
     if (call.method === "GET" || call.method === "HEAD") return respond(this.#resources.get(target))
     const isPatch = call.method === "PATCH" && call.mediaType === "application/merge-patch+json"
     if (!isPatch && call.method !== "PUT") throw methodNotAllowedError()
-    const change = isPatch ? parsePatch(call.body) : parseObject(call.body, call.mediaType, "Scale", false)
-    return respond(this.#resources.update(target, (old) => applyScale(old, change), { isReplace: false }).object)
+    const change = isPatch ? parsePatch(call.body) : parseObjectBody(call.body, call.mediaType, "Scale", false)
+    return respond(
+      this.#resources.update(target, (old) => applyScaleSubresource(old, change), { isReplace: false }).object,
+    )
   }
 
-  #handleToken(call: ResourceRequest): ResourceResponse {
+  #handleToken(call: ApiResourceRequest): ApiResourceResponse {
     if (call.method !== "POST") throw methodNotAllowedError()
-    const request = parseObject(call.body, call.mediaType, "TokenRequest", false)
+    const request = parseObjectBody(call.body, call.mediaType, "TokenRequest", false)
     const account = this.#resources.get({ ...call.target, subresource: "" })
-    return { code: 201, body: issueToken(account, isObject(request) ? request : {}, this.#nowMs()) }
+    return { code: 201, body: issueDummyServiceAccountToken(account, isObject(request) ? request : {}, this.#nowMs()) }
   }
 
-  #patch(call: ResourceRequest): ObjectWriteResult {
+  #patch(call: ApiResourceRequest): ObjectWriteResult {
     const { target } = call
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
-      throw invalidOptionsError("PatchOptions", [forbiddenField("force", "may not be specified for non-apply patch")])
+      throw invalidOptionsError("PatchOptions", [
+        forbiddenFieldCause("force", "may not be specified for non-apply patch"),
+      ])
     const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
       const body = parsePatch(call.body)
       return this.#resources.update(target, (old) => patch(old, body) as KubeObject, { isReplace: false })
@@ -145,7 +154,7 @@ export class ResourceHandlers {
       case "application/json-patch+json":
         return change(applyJsonPatch)
       case "application/apply-patch+yaml":
-        return this.#resources.apply(target, parseYamlText(call.body), call.query.get("force") === "true")
+        return this.#resources.apply(target, parseApplyBody(call.body), call.query.get("force") === "true")
       case "application/strategic-merge-patch+json":
         if (!kind.isCustom) return change((old, body) => applyStrategicMergePatch(kind.schema, old, body))
         break
@@ -160,7 +169,7 @@ export class ResourceHandlers {
     ])
   }
 
-  #list(call: ResourceRequest): ResourceResponse {
+  #list(call: ApiResourceRequest): ApiResourceResponse {
     const { kind, namespace } = call.target
     const result = listObjects(this.#store, kind, namespace, call.query)
     const { as, version } = call.format
@@ -177,7 +186,7 @@ export class ResourceHandlers {
     return { code: 200, body: buildListBody(kind, result) }
   }
 
-  #delete(call: ResourceRequest): ResourceResponse {
+  #delete(call: ApiResourceRequest): ApiResourceResponse {
     const { target } = call
     const { kind } = target
     const options = parseDeleteOptions(call)
@@ -188,7 +197,7 @@ export class ResourceHandlers {
     return { code: 200, body: { kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", details } }
   }
 
-  #deleteCollection(call: ResourceRequest): ResourceResponse {
+  #deleteCollection(call: ApiResourceRequest): ApiResourceResponse {
     const { target } = call
     const { kind, namespace } = target
     const options = parseDeleteOptions(call)
@@ -196,44 +205,44 @@ export class ResourceHandlers {
     for (const { metadata } of result.items) {
       const item = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
       // An earlier deletion may have cascaded to this object.
-      if (this.#store.get(toStoreKey(item)) !== undefined)
+      if (this.#store.get(toObjectStorageKey(item)) !== undefined)
         this.#resources.delete({ ...item, isDryRun: target.isDryRun || options.isDryRun }, {})
     }
     return { code: 200, body: buildListBody(kind, result) }
   }
 
-  #respondToWrite(call: ResourceRequest, written: ObjectWriteResult): ResourceResponse {
+  #respondToWrite(call: ApiResourceRequest, written: ObjectWriteResult): ApiResourceResponse {
     return this.#respond(call, written.isCreated ? 201 : 200, written.object)
   }
 
-  #respond(call: ResourceRequest, code: number, object: KubeObject): ResourceResponse {
+  #respond(call: ApiResourceRequest, code: number, object: KubeObject): ApiResourceResponse {
     const { as, version } = call.format
     const { resourceVersion } = object.metadata
     if (as === "Table") return { code, body: this.#toTable(call, [object], { resourceVersion }) }
     return { code, body: as === "PartialObjectMetadata" ? toPartialObjectMetadata(object, version) : object }
   }
 
-  #toTable(call: ResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, hasColumns = true): JsonObject {
+  #toTable(call: ApiResourceRequest, rows: readonly KubeObject[], metadata: JsonObject, hasColumns = true): JsonObject {
     const { version } = call.format
     const include = parseIncludeObject(call.query)
     return buildTableResponse(call.target.kind, rows, { metadata, version, include, nowMs: this.#nowMs(), hasColumns })
   }
 }
 
-function requireVerb(call: ResourceRequest, verb: string): void {
+function requireVerb(call: ApiResourceRequest, verb: string): void {
   if (!call.target.kind.verbs.includes(verb)) throw methodNotAllowedError()
 }
 
-function parseIncludeObject(query: URLSearchParams): IncludeObject {
+function parseIncludeObject(query: URLSearchParams): TableIncludeObjectPolicy {
   const text = query.get("includeObject") ?? ""
   if (text === "" || text === "Metadata") return "Metadata"
   if (text === "None" || text === "Object") return text
   throw badRequestError(`unrecognized includeObject value: ${JSON.stringify(text)}`)
 }
 
-function parseDeleteOptions(call: ResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
+function parseDeleteOptions(call: ApiResourceRequest): DeleteOptions & { readonly isDryRun: boolean } {
   if (call.body.length === 0) return { isDryRun: false }
-  const body = parseObject(call.body, call.mediaType, "DeleteOptions", false)
+  const body = parseObjectBody(call.body, call.mediaType, "DeleteOptions", false)
   const uid = getStringAt(body, "preconditions", "uid")
   const resourceVersion = getStringAt(body, "preconditions", "resourceVersion")
   const dryRun = getAtPath(body, "dryRun")

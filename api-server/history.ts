@@ -1,21 +1,21 @@
-import type { ObjectKey, KubeObject } from "./object.ts"
+import type { ObjectStorageKey, KubeObject } from "./object.ts"
 
-export interface StoreEvent {
+export interface ObjectChangeEvent {
   readonly revision: number
   readonly type: "ADDED" | "MODIFIED" | "DELETED"
-  readonly key: ObjectKey
+  readonly key: ObjectStorageKey
   readonly object: KubeObject
   /** The object before the change. Undefined for ADDED. */
   readonly old: KubeObject | undefined
 }
 
 /** Keeps recent events for watches that start at an old revision, and notifies subscribers of new ones. */
-export class WatchHistory {
+export class WatchEventHistory {
   readonly #limit: number
-  readonly #listeners = new Set<(event: StoreEvent) => void>()
-  readonly #undelivered: StoreEvent[] = []
+  readonly #listeners = new Set<(event: ObjectChangeEvent) => void>()
+  readonly #undelivered: ObjectChangeEvent[] = []
   #isDelivering = false
-  #events: StoreEvent[] = []
+  #events: ObjectChangeEvent[] = []
   /** The last compacted revision. Events up to and including it are no longer available. */
   #compacted = 0
 
@@ -27,7 +27,7 @@ export class WatchHistory {
     return this.#compacted
   }
 
-  append(event: StoreEvent): void {
+  append(event: ObjectChangeEvent): void {
     this.#events.push(event)
     // Trim in blocks, because removing one event at a time would copy the array each time.
     if (this.#events.length >= this.#limit * 2) this.#cut(this.#events.length - this.#limit)
@@ -49,7 +49,7 @@ export class WatchHistory {
   }
 
   /** Returns the events after `revision`, or undefined if some were compacted. */
-  listSince(revision: number): readonly StoreEvent[] | undefined {
+  listSince(revision: number): readonly ObjectChangeEvent[] | undefined {
     if (revision < this.#getOldestRevision()) return undefined
     let low = 0
     let high = this.#events.length
@@ -67,7 +67,7 @@ export class WatchHistory {
     this.#compacted = Math.max(this.#compacted, revision)
   }
 
-  subscribe(listener: (event: StoreEvent) => void): () => void {
+  subscribe(listener: (event: ObjectChangeEvent) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }

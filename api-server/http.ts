@@ -1,26 +1,32 @@
 import { memoize } from "../common/collections.ts"
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import { setTimeout as sleep } from "node:timers/promises"
 import { stringify as yamlText } from "yaml"
-import { ConnectionLostError, parseMediaType, readBody } from "./body.ts"
-import { type FailureInjection, drawInjectedFailure } from "./chaos.ts"
+import { ClientDisconnectedError, parseMediaType, readBody } from "./body.ts"
+import { type FailureInjectionSettings, pickRandomFailureToInject } from "./chaos.ts"
 import { serveNonResourcePath } from "./documents.ts"
-import type { ResourceRequest, ResourceHandlers } from "./handlers.ts"
-import { negotiateFormat } from "./negotiate.ts"
+import type { ApiResourceRequest, ApiResourceHandlers } from "./handlers.ts"
+import { negotiateResponseFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
 import { PageNotFoundError, resolveResourcePath } from "./routes.ts"
-import { ApiError, badRequestError, invalidOptionsError, unsupportedValue, tooManyRequestsError } from "./status.ts"
-import type { Store } from "./store.ts"
-import { isWatch, serveWatch } from "./watch.ts"
+import {
+  ApiError,
+  badRequestError,
+  invalidOptionsError,
+  unsupportedValueCause,
+  tooManyRequestsError,
+} from "./status.ts"
+import type { RevisionedObjectStore } from "./store.ts"
+import { isWatchQuery, serveWatch } from "./watch.ts"
 
-export interface HttpOptions {
-  readonly store: Store
+export interface ApiHttpListenerOptions {
+  readonly store: RevisionedObjectStore
   readonly registry: KindRegistry
-  readonly handlers: ResourceHandlers
-  readonly chaos: FailureInjection
+  readonly handlers: ApiResourceHandlers
+  readonly chaos: FailureInjectionSettings
   readonly bookmarkIntervalMs: number
   /** A watch is closed if its unsent data exceeds this size. */
   readonly watchBufferBytes: number
@@ -28,20 +34,20 @@ export interface HttpOptions {
   readonly maxWatches: number
 }
 
-export interface HttpCounts {
+export interface ApiHttpListenerCounts {
   requests: number
   internalErrors: number
   slowWatchersClosed: number
 }
 
 /** One HTTP listener. It handles routing, encodings, errors and watch streams. */
-export class ApiListener {
+export class ApiHttpListener {
   readonly server: Server
-  readonly counts: HttpCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
-  readonly #options: HttpOptions
+  readonly counts: ApiHttpListenerCounts = { requests: 0, internalErrors: 0, slowWatchersClosed: 0 }
+  readonly #options: ApiHttpListenerOptions
   readonly #watches = new Set<() => void>()
 
-  constructor(options: HttpOptions) {
+  constructor(options: ApiHttpListenerOptions) {
     this.#options = options
     this.server = createServer({ keepAliveTimeout: 60_000 }, (request, response) => {
       void this.#serve(request, response)
@@ -64,7 +70,7 @@ export class ApiListener {
     try {
       await this.#handle(request, response)
     } catch (error) {
-      if (response.headersSent || response.destroyed || error instanceof ConnectionLostError) {
+      if (response.headersSent || response.destroyed || error instanceof ClientDisconnectedError) {
         response.destroy()
       } else if (error instanceof PageNotFoundError) {
         respondText(response, 404, "404 page not found\n")
@@ -84,7 +90,7 @@ export class ApiListener {
     const method = request.method ?? "GET"
     const { path, parts, query } = parseUrl(request.url ?? "/")
     if (chaos.applies(method, path) && chaos.delayMs > 0) await sleep(chaos.delayMs)
-    const failure = drawInjectedFailure(chaos, method, path)
+    const failure = pickRandomFailureToInject(chaos, method, path)
     if (failure === "reset") {
       request.socket.resetAndDestroy()
       return
@@ -106,13 +112,13 @@ export class ApiListener {
   ): Promise<void> {
     const { registry, handlers } = this.#options
     const found = resolveResourcePath(registry, parts)
-    const isWatchRequest = method === "GET" && found.name === "" && isWatch(query)
-    const format = negotiateFormat(request.headers.accept)
+    const isWatchRequest = method === "GET" && found.name === "" && isWatchQuery(query)
+    const format = negotiateResponseFormat(request.headers.accept)
     const warnings: string[] = []
     const { kind } = found
     if (kind.deprecationWarning !== undefined) warnings.push(kind.deprecationWarning)
     const mediaType = parseMediaType(request.headers["content-type"])
-    const call: ResourceRequest = {
+    const call: ApiResourceRequest = {
       method,
       target: {
         ...found,
@@ -144,7 +150,7 @@ export class ApiListener {
     } else respondJson(response, result.code, result.body)
   }
 
-  #watch(call: ResourceRequest, response: ServerResponse): void {
+  #watch(call: ApiResourceRequest, response: ServerResponse): void {
     const { store, handlers, bookmarkIntervalMs, watchBufferBytes, maxWatches } = this.#options
     if (this.#watches.size >= maxWatches) throw tooManyRequestsError()
     let stop: () => void = () => undefined
@@ -197,7 +203,7 @@ export class ApiListener {
 }
 
 /** Caches each object's JSON, which all watches share. */
-const serializeObject = memoize<JsonObject, string>(stringifyExactJson)
+const serializeObject = memoize<JsonObject, string>(stringifyLosslessJson)
 
 function parseUrl(text: string): { path: string; parts: readonly string[]; query: URLSearchParams } {
   try {
@@ -225,7 +231,7 @@ const optionsByMethod: Readonly<Record<string, string>> = {
 function parseDryRun(method: string, query: URLSearchParams): boolean {
   const requested = query.getAll("dryRun").filter((value) => value !== "")
   if (requested.some((value) => value !== "All") && Object.hasOwn(optionsByMethod, method))
-    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValue("dryRun", requested, ["All"])])
+    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValueCause("dryRun", requested, ["All"])])
   return requested.length > 0
 }
 

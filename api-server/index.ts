@@ -1,3 +1,3 @@
-export type { ResourceDefinition } from "./definition.ts"
+export type { ServedCrd } from "./definition.ts"
 export type { KubeObject } from "./object.ts"
-export { type EmbeddedApi, type EmbeddedApiOptions, startEmbeddedApi } from "./server.ts"
+export { type EmbeddedApiServer, type EmbeddedApiServerOptions, startEmbeddedApiServer } from "./server.ts"

@@ -1,5 +1,5 @@
-import { addToCache } from "./cache.ts"
-import { getField, isObject } from "./object.ts"
+import { addToBoundedCache } from "./cache.ts"
+import { getOwnProperty, isObject } from "./object.ts"
 
 type Step =
   | { readonly kind: "field"; readonly name: string }
@@ -14,7 +14,7 @@ const parsed = new Map<string, readonly Step[] | undefined>()
  * expression matches nothing.
  */
 export function evaluateJsonPath(expression: string, root: unknown): unknown[] {
-  if (!parsed.has(expression)) addToCache(parsed, expression, parse(expression))
+  if (!parsed.has(expression)) addToBoundedCache(parsed, expression, parse(expression))
   const steps = parsed.get(expression)
   return steps === undefined ? [] : follow(steps, root)
 }
@@ -28,7 +28,7 @@ function follow(steps: readonly Step[], root: unknown): unknown[] {
 function applyStep(step: Step, value: unknown): unknown[] {
   switch (step.kind) {
     case "field":
-      return isObject(value) ? [getField(value, step.name)] : []
+      return isObject(value) ? [getOwnProperty(value, step.name)] : []
     case "index":
       return Array.isArray(value) ? [value.at(step.index)] : []
     case "all":

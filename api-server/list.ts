@@ -1,12 +1,18 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
 import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
-import { isObject, type JsonObject, type KubeObject, omit, getObjectPath } from "./object.ts"
+import { isObject, type JsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
-import { badRequestError, expiredError, forbiddenField, invalidOptionsError, tooLargeVersionError } from "./status.ts"
-import type { Store } from "./store.ts"
+import {
+  badRequestError,
+  resourceVersionExpiredError,
+  forbiddenFieldCause,
+  invalidOptionsError,
+  resourceVersionTooLargeError,
+} from "./status.ts"
+import type { RevisionedObjectStore } from "./store.ts"
 
-export interface ListResult {
+export interface ObjectListPage {
   readonly items: readonly KubeObject[]
   readonly metadata: JsonObject
 }
@@ -37,7 +43,12 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
  * Returns a list, or one page of it. Later pages show the state at the first page's revision.
  * @throws {ApiError} 400 for an invalid query, or 410 if the revision was compacted.
  */
-export function listObjects(store: Store, kind: ServedKind, namespace: string, query: URLSearchParams): ListResult {
+export function listObjects(
+  store: RevisionedObjectStore,
+  kind: ServedKind,
+  namespace: string,
+  query: URLSearchParams,
+): ObjectListPage {
   const matches = parseSelectors(kind, query)
   const hasSelector = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
   const limit = parseLimit(query)
@@ -49,19 +60,19 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
       ? store.list(kind.storageKey, namespace)
       : store.listAt(kind.storageKey, namespace, revision)
   if (all === undefined) {
-    throw expiredError(
+    throw resourceVersionExpiredError(
       token === ""
         ? `The resourceVersion for the provided list is too old.`
         : "The provided continue parameter is too old to display a consistent list result. You must start a new list without the continue parameter.",
     )
   }
   const rest = all.filter(
-    (object) => matches(object) && (page.after === "" || getObjectPath(object.metadata) > page.after),
+    (object) => matches(object) && (page.after === "" || formatNamespacedName(object.metadata) > page.after),
   )
   const items = limit === 0 ? rest : rest.slice(0, limit)
   const last = items.at(-1)
   const more = rest.length - items.length
-  const next = more > 0 && last !== undefined ? encodeToken(revision, getObjectPath(last.metadata)) : ""
+  const next = more > 0 && last !== undefined ? encodeToken(revision, formatNamespacedName(last.metadata)) : ""
   return {
     items: items.map((object) => toServedVersion(kind, object)),
     metadata: omitUndefined({
@@ -73,7 +84,7 @@ export function listObjects(store: Store, kind: ServedKind, namespace: string, q
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function buildListBody(kind: ServedKind, result: ListResult): JsonObject {
+export function buildListBody(kind: ServedKind, result: ObjectListPage): JsonObject {
   const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
@@ -87,14 +98,14 @@ function parseLimit(query: URLSearchParams): number {
 }
 
 /** Returns the exact store revision that a list request asks for, or undefined for the current revision. */
-function parseExactVersion(store: Store, query: URLSearchParams): number | undefined {
+function parseExactVersion(store: RevisionedObjectStore, query: URLSearchParams): number | undefined {
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"
-    throw invalidOptionsError("ListOptions", [forbiddenField("resourceVersionMatch", text)])
+    throw invalidOptionsError("ListOptions", [forbiddenFieldCause("resourceVersionMatch", text)])
   }
   if (version === undefined || version === 0) return undefined
-  if (version > store.revision) throw tooLargeVersionError(version, store.revision)
+  if (version > store.revision) throw resourceVersionTooLargeError(version, store.revision)
   return query.get("resourceVersionMatch") === "Exact" ? version : undefined
 }
 

@@ -14,7 +14,7 @@ const transforms = ["Table", "PartialObjectMetadata", "PartialObjectMetadataList
  * Returns the first supported format in an Accept header. Responses never use protobuf.
  * @throws {ApiError} 406 if none is supported.
  */
-export function negotiateFormat(accept: string | undefined, isDiscovery = false): ResponseFormat {
+export function negotiateResponseFormat(accept: string | undefined, isDiscovery = false): ResponseFormat {
   if (accept === undefined || accept.trim() === "") return plain
   for (const clause of accept.split(",").slice(0, 50)) {
     const [type = "", ...rest] = clause.split(";").map((part) => part.trim())

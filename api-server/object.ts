@@ -1,4 +1,4 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 
 /** A JSON object from the API. Schemas, not types, check the shape of its content. */
 export type JsonObject = Record<string, unknown>
@@ -13,7 +13,7 @@ export interface ManagedFieldsEntry {
   subresource?: string
 }
 
-export interface Metadata {
+export interface ObjectMetadata {
   name?: string
   generateName?: string
   namespace?: string
@@ -34,7 +34,7 @@ export interface Metadata {
 export interface KubeObject {
   apiVersion: string
   kind: string
-  metadata: Metadata
+  metadata: ObjectMetadata
   spec?: JsonObject
   status?: JsonObject
   [field: string]: unknown
@@ -49,19 +49,19 @@ export function cloneJson<T>(value: T): T {
   if (Array.isArray(value)) return value.map((item: unknown) => cloneJson(item)) as T
   if (!isObject(value)) return value
   const result: JsonObject = {}
-  for (const [key, item] of Object.entries(value)) setField(result, key, cloneJson(item))
+  for (const [key, item] of Object.entries(value)) setOwnProperty(result, key, cloneJson(item))
   return result as T
 }
 
 /** Sets an own property. It is safe for `__proto__`. */
-export function setField(target: JsonObject, key: string, value: unknown): void {
+export function setOwnProperty(target: JsonObject, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true })
   } else target[key] = value
 }
 
 /** Returns an own property, so that keys such as `constructor` give undefined. */
-export function getField(target: JsonObject, key: string): unknown {
+export function getOwnProperty(target: JsonObject, key: string): unknown {
   return Object.hasOwn(target, key) ? target[key] : undefined
 }
 
@@ -86,7 +86,7 @@ export function getAtPath(value: unknown, ...path: readonly (string | number)[])
   let current = value
   for (const step of path) {
     if (Array.isArray(current)) current = current[Number(step)]
-    else if (isObject(current)) current = getField(current, String(step))
+    else if (isObject(current)) current = getOwnProperty(current, String(step))
     else return undefined
   }
   return current
@@ -105,17 +105,19 @@ export function getArrayAt(value: unknown, ...path: readonly (string | number)[]
 }
 
 /** Formats a value for messages and columns: a scalar as text, anything else as JSON. */
-export function formatValue(value: unknown): string {
+export function formatJsonValue(value: unknown): string {
   if (typeof value === "string") return value
-  return typeof value === "object" && value !== null ? stringifyExactJson(value) : `${value as number}`
+  return typeof value === "object" && value !== null ? stringifyLosslessJson(value) : `${value as number}`
 }
 
 /** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
 export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
 
 /** Returns `namespace/name`, the order of objects in a list. */
-export const getObjectPath = ({ namespace = "", name = "" }: Pick<Metadata, "namespace" | "name">): string =>
-  `${namespace}/${name}`
+export const formatNamespacedName = ({
+  namespace = "",
+  name = "",
+}: Pick<ObjectMetadata, "namespace" | "name">): string => `${namespace}/${name}`
 
 /** Returns a shallow copy without these keys. */
 export function omit<T extends object, K extends keyof T>(object: T, ...keys: readonly K[]): Omit<T, K> {
@@ -125,7 +127,7 @@ export function omit<T extends object, K extends keyof T>(object: T, ...keys: re
 }
 
 /** The storage key of an object: `group/resource`, namespace (empty for cluster scope) and name. */
-export interface ObjectKey {
+export interface ObjectStorageKey {
   readonly storageKey: string
   readonly namespace: string
   readonly name: string

@@ -1,5 +1,5 @@
 import type { ServedKind } from "./kinds/kind.ts"
-import { getVersionPath, openApiInfo } from "./openapi.ts"
+import { getApiVersionPath, openApiInfo } from "./openapi.ts"
 import type { KindRegistry } from "./registry.ts"
 
 // A minimal OpenAPI v2 document. It only declares `dryRun` for PATCH, which kubectl 1.20 checks before `diff`.
@@ -26,7 +26,7 @@ export function buildOpenApiV2(
 
 /** Encodes a NamedPathItem. Its field numbers are 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
 function encodePathItem(kind: ServedKind): Buffer[] {
-  const name = `/${getVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
+  const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Field numbers: ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema (2 in, 4 name).
   const dryRun = encodeField(8, [
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),

@@ -11,13 +11,13 @@ import type { KindRegistry } from "./registry.ts"
 export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
 
 /** Returns the path of a kind's API version, such as `apis/apps/v1`. */
-export function getVersionPath(kind: ServedKind): string {
+export function getApiVersionPath(kind: ServedKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
 /** Builds `/openapi/v3`, which lists the document of each API version with its hash. */
 export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
-  const paths = [...new Set(registry.kinds.map(getVersionPath))]
+  const paths = [...new Set(registry.kinds.map(getApiVersionPath))]
   return {
     paths: Object.fromEntries(
       paths.map((path) => {
@@ -32,7 +32,7 @@ export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
 /** Builds the document for a path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if it is not served. */
 export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
-  const kinds = registry.kinds.filter((kind) => getVersionPath(kind) === wanted)
+  const kinds = registry.kinds.filter((kind) => getApiVersionPath(kind) === wanted)
   if (kinds.length === 0) return undefined
   return {
     openapi: "3.0.0",
@@ -53,7 +53,7 @@ function toGroupVersionKind(kind: ServedKind): JsonObject {
 }
 
 function buildOperations(kind: ServedKind): [string, JsonObject][] {
-  const base = `/${getVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
+  const base = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
   const reference = { $ref: `#/components/schemas/${getSchemaName(kind)}` }

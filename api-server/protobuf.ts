@@ -1,5 +1,5 @@
 import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
-import { type JsonObject, setField } from "./object.ts"
+import { type JsonObject, setOwnProperty } from "./object.ts"
 import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
 
 // Decodes Kubernetes' protobuf encoding. kubectl sends it for commands such as `create namespace`, and accepts JSON responses.
@@ -90,13 +90,14 @@ function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number
     if (type.startsWith("map:")) {
       const entry = decodeMapEntry(type.slice("map:".length), value, depth)
       const map = (result[name] ??= {}) as JsonObject
-      setField(map, entry.key, entry.value)
+      setOwnProperty(map, entry.key, entry.value)
       continue
     }
     const decoded = decodeValue(type, value, depth)
     if (isRepeated) result[name] = [...((result[name] as unknown[] | undefined) ?? []), decoded]
     else if (name === "") Object.assign(result, decoded)
-    else if (!(isOptional && (decoded === "" || decoded === 0 || decoded === false))) setField(result, name, decoded)
+    else if (!(isOptional && (decoded === "" || decoded === 0 || decoded === false)))
+      setOwnProperty(result, name, decoded)
   }
   return result
 }

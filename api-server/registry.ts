@@ -1,19 +1,19 @@
-import type { ResourceDefinition } from "./definition.ts"
+import type { ServedCrd } from "./definition.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
-import { type VersionConverter, createCustomKinds } from "./kinds/custom.ts"
+import { type ApiVersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
 
 /** The resources that are served now: the built-in ones, and one set per registered definition. */
 export class KindRegistry {
   readonly #builtin: readonly ServedKind[]
   readonly #custom = new Map<string, readonly ServedKind[]>()
-  readonly #conversions: Readonly<Record<string, VersionConverter>>
+  readonly #conversions: Readonly<Record<string, ApiVersionConverter>>
   #byPath = new Map<string, ServedKind>()
   #kinds: readonly ServedKind[] = []
   #openApi: JsonObject | undefined
 
   /** Creates the registry. `conversions` is keyed by CRD name, such as `bgppeers.metallb.io`. */
-  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, VersionConverter>>) {
+  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, ApiVersionConverter>>) {
     this.#builtin = builtin
     this.#conversions = conversions
     this.#index()
@@ -37,9 +37,9 @@ export class KindRegistry {
     return this.kinds.find((row) => row.kind === kind && getApiVersion(row) === apiVersion)
   }
 
-  define(definition: ResourceDefinition): readonly ServedKind[] {
+  define(definition: ServedCrd): readonly ServedKind[] {
     const name = `${definition.spec.names.plural}.${definition.spec.group}`
-    const kinds = createCustomKinds(definition, this.#conversions[name])
+    const kinds = createKindsFromCrd(definition, this.#conversions[name])
     this.#custom.set(name, kinds)
     this.#index()
     return kinds

@@ -1,12 +1,12 @@
 import { randomUUID } from "node:crypto"
-import { validateObject, decodeBody, normalizeObject } from "./admission.ts"
+import { validateObject, decodeRequestObject, pruneAndDefaultObject } from "./admission.ts"
 import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
 import { serverSideApply, updateManagedFields, type FieldManagerWrite } from "./fields/managers.ts"
 import {
   bumpGeneration,
   toStorageVersion,
   toServedVersion,
-  refreshLastApplied,
+  updateLastAppliedAnnotation,
   isNoOpUpdate,
   withManagedFields,
 } from "./forms.ts"
@@ -16,7 +16,7 @@ import { generateName } from "./names.ts"
 import {
   getAtPath,
   cloneJson,
-  type ObjectKey,
+  type ObjectStorageKey,
   type KubeObject,
   type ManagedFieldsEntry,
   formatTimestamp,
@@ -29,16 +29,16 @@ import {
   forbiddenError,
   invalidObjectError,
   invalidOptionsError,
-  invalidValue,
+  invalidValueCause,
   objectModifiedMessage,
   notFoundError,
-  requiredField,
-  undecodableError,
+  requiredFieldCause,
+  undecodableBodyError,
 } from "./status.ts"
-import type { Store } from "./store.ts"
+import type { RevisionedObjectStore } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
-export interface RequestTarget {
+export interface ApiRequestTarget {
   readonly kind: ServedKind
   readonly namespace: string
   readonly name: string
@@ -58,27 +58,27 @@ export interface ObjectWriteResult {
 }
 
 /** Reads and writes objects by the rules that all kinds share. All methods are synchronous, so requests cannot race. */
-export class ResourceStore {
+export class ValidatingObjectStore {
   readonly deletion: ObjectDeleter
-  readonly #store: Store
+  readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
 
-  constructor(store: Store, nowMs: () => number) {
+  constructor(store: RevisionedObjectStore, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
     this.deletion = new ObjectDeleter(store, nowMs)
   }
 
-  get(target: RequestTarget): KubeObject {
-    const object = this.#store.get(toStoreKey(target))
+  get(target: ApiRequestTarget): KubeObject {
+    const object = this.#store.get(toObjectStorageKey(target))
     if (object === undefined) throw notFoundError(target.kind, target.name)
     return toServedVersion(target.kind, object)
   }
 
-  create(target: RequestTarget, body: unknown): KubeObject {
+  create(target: ApiRequestTarget, body: unknown): KubeObject {
     const { kind } = target
-    const decoded = decodeBody(kind, body)
-    const { object, unknown } = normalizeObject(kind, decoded)
+    const decoded = decodeRequestObject(kind, body)
+    const { object, unknown } = pruneAndDefaultObject(kind, decoded)
     this.#reportUnknownFields(target, unknown, undefined)
     this.#checkNamespace(target, object)
     const managed = updateManagedFields(createEmptyObject(kind), object, this.#describeWrite(target))
@@ -86,15 +86,19 @@ export class ResourceStore {
   }
 
   /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
-  update(target: RequestTarget, change: ObjectMutation, options: { readonly isReplace: boolean }): ObjectWriteResult {
+  update(
+    target: ApiRequestTarget,
+    change: ObjectMutation,
+    options: { readonly isReplace: boolean },
+  ): ObjectWriteResult {
     const { kind } = target
-    const stored = this.#store.get(toStoreKey(target))
+    const stored = this.#store.get(toObjectStorageKey(target))
     if (stored === undefined) {
       if (!options.isReplace || kind.rules.canCreateOnUpdate !== true) throw notFoundError(kind, target.name)
       return { object: this.create({ ...target, subresource: "" }, change({} as KubeObject)), isCreated: true }
     }
     const old = toServedVersion(kind, stored)
-    const { object, unknown } = normalizeObject(kind, decodeBody(kind, change(cloneJson(old))))
+    const { object, unknown } = pruneAndDefaultObject(kind, decodeRequestObject(kind, change(cloneJson(old))))
     this.#reportUnknownFields(target, unknown, options.isReplace ? undefined : object)
     this.#checkIdentity(target, object, old, options.isReplace)
     copyImmutableMetadata(object.metadata, old.metadata)
@@ -104,25 +108,25 @@ export class ResourceStore {
   }
 
   /** Performs a server-side apply: creates the object, or merges it by field ownership. */
-  apply(target: RequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
+  apply(target: ApiRequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
-      throw invalidOptionsError("PatchOptions", [requiredField("fieldManager", "is required for apply patch")])
+      throw invalidOptionsError("PatchOptions", [requiredFieldCause("fieldManager", "is required for apply patch")])
     }
-    const decoded = decodeBody(kind, body)
+    const decoded = decodeRequestObject(kind, body)
     if (getAtPath(decoded, "metadata", "managedFields") !== undefined)
       throw badRequestError("metadata.managedFields must be nil")
-    const checked = normalizeObject(kind, decoded, { shouldApplyDefaults: false })
+    const checked = pruneAndDefaultObject(kind, decoded, { shouldApplyDefaults: false })
     const applied = checked.object
     applied.metadata.name ??= target.name
     this.#matchUrl(target, applied)
     this.#reportUnknownFields(target, checked.unknown, applied)
-    const stored = this.#store.get(toStoreKey(target))
+    const stored = this.#store.get(toObjectStorageKey(target))
     const write = this.#describeWrite(target)
     if (stored === undefined) {
       if (target.subresource !== "") throw notFoundError(kind, target.name)
       const merged = serverSideApply(createEmptyObject(kind), applied, write, shouldForce)
-      const { object } = normalizeObject(kind, merged)
+      const { object } = pruneAndDefaultObject(kind, merged)
       this.#checkNamespace(target, object)
       return { object: this.#insert(target, object, merged.metadata.managedFields ?? []), isCreated: true }
     }
@@ -132,20 +136,23 @@ export class ResourceStore {
     if (requestedVersion !== undefined && requestedVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, target.name, objectModifiedMessage)
     const merged = serverSideApply(base, applied, write, shouldForce)
-    if (target.manager === "kubectl") refreshLastApplied(merged, body)
-    const { object } = normalizeObject(kind, merged)
+    if (target.manager === "kubectl") updateLastAppliedAnnotation(merged, body)
+    const { object } = pruneAndDefaultObject(kind, merged)
     this.#checkIdentity(target, object, old, false)
     copyImmutableMetadata(object.metadata, old.metadata)
     const managed = merged.metadata.managedFields ?? []
     return { object: this.#replace(target, stored, old, withManagedFields(object, managed)), isCreated: false }
   }
 
-  delete(target: RequestTarget, options: DeleteOptions): { readonly object: KubeObject; readonly isRemoved: boolean } {
-    const result = this.deletion.delete(target.kind, toStoreKey(target), options, target.isDryRun)
+  delete(
+    target: ApiRequestTarget,
+    options: DeleteOptions,
+  ): { readonly object: KubeObject; readonly isRemoved: boolean } {
+    const result = this.deletion.delete(target.kind, toObjectStorageKey(target), options, target.isDryRun)
     return { ...result, object: toServedVersion(target.kind, result.object) }
   }
 
-  #insert(target: RequestTarget, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
+  #insert(target: ApiRequestTarget, object: KubeObject, managed: readonly ManagedFieldsEntry[]): KubeObject {
     const { kind } = target
     const { metadata } = object
     if (metadata.resourceVersion !== undefined) {
@@ -168,7 +175,7 @@ export class ResourceStore {
       if (causes.length > 0) throw invalidObjectError(kind, metadata.name ?? "", causes)
     })
     const name = metadata.name ?? ""
-    const key: ObjectKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
+    const key: ObjectStorageKey = { storageKey: kind.storageKey, namespace: metadata.namespace ?? "", name }
     if (this.#store.get(key) !== undefined) throw alreadyExistsError(kind, name)
     if (this.#store.isFull) throw new ApiError(507, "InsufficientStorage", "the store has reached its object limit")
     const refused = kind.rules.allocate?.(ready, undefined) ?? []
@@ -176,7 +183,7 @@ export class ResourceStore {
     return toServedVersion(kind, target.isDryRun ? ready : this.#store.put(key, ready))
   }
 
-  #replace(target: RequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
+  #replace(target: ApiRequestTarget, stored: KubeObject, old: KubeObject, object: KubeObject): KubeObject {
     const { kind, name } = target
     const ready = toStorageVersion(kind, object, (working) => {
       const before = kind.isCustom ? old : stored
@@ -193,13 +200,13 @@ export class ResourceStore {
     if (isNoOpUpdate(ready, stored)) return toServedVersion(kind, stored)
     if (target.isDryRun) return toServedVersion(kind, ready)
     if (ready.metadata.deletionTimestamp !== undefined && !this.deletion.hasFinalizers(kind, ready)) {
-      this.#store.remove(toStoreKey(target), ready)
+      this.#store.remove(toObjectStorageKey(target), ready)
       return toServedVersion(kind, ready)
     }
-    return toServedVersion(kind, this.#store.put(toStoreKey(target), ready))
+    return toServedVersion(kind, this.#store.put(toObjectStorageKey(target), ready))
   }
 
-  #checkIdentity(target: RequestTarget, object: KubeObject, old: KubeObject, isReplace: boolean): void {
+  #checkIdentity(target: ApiRequestTarget, object: KubeObject, old: KubeObject, isReplace: boolean): void {
     const { kind, name } = target
     const { metadata } = object
     if (metadata.name === undefined && isReplace) {
@@ -207,21 +214,21 @@ export class ResourceStore {
     }
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
-      const fixed = invalidValue("metadata.uid", metadata.uid, "field is immutable")
+      const fixed = invalidValueCause("metadata.uid", metadata.uid, "field is immutable")
       if (!isReplace) throw invalidObjectError(kind, name, [fixed, fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
       throw conflictError(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
       if (isReplace && kind.rules.needsResourceVersion === true) {
-        const cause = invalidValue("metadata.resourceVersion", 0, "must be specified for an update")
+        const cause = invalidValueCause("metadata.resourceVersion", 0, "must be specified for an update")
         throw invalidObjectError(kind, name, [cause], "resource")
       }
     } else if (metadata.resourceVersion !== old.metadata.resourceVersion)
       throw conflictError(kind, name, objectModifiedMessage)
   }
 
-  #matchUrl(target: RequestTarget, object: KubeObject): void {
+  #matchUrl(target: ApiRequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (metadata.name !== undefined && metadata.name !== target.name) {
       throw badRequestError(
@@ -232,7 +239,7 @@ export class ResourceStore {
     this.#matchNamespace(target, object)
   }
 
-  #matchNamespace(target: RequestTarget, object: KubeObject): void {
+  #matchNamespace(target: ApiRequestTarget, object: KubeObject): void {
     const { metadata } = object
     if (!target.kind.isNamespaced) return
     if (metadata.namespace !== undefined && metadata.namespace !== target.namespace) {
@@ -241,7 +248,7 @@ export class ResourceStore {
     metadata.namespace = target.namespace
   }
 
-  #checkNamespace(target: RequestTarget, object: KubeObject): void {
+  #checkNamespace(target: ApiRequestTarget, object: KubeObject): void {
     const { kind, namespace } = target
     this.#matchNamespace(target, object)
     if (!kind.isNamespaced) return
@@ -264,7 +271,7 @@ export class ResourceStore {
   }
 
   /** Handles unknown fields according to the request's `fieldValidation`. */
-  #reportUnknownFields(target: RequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
+  #reportUnknownFields(target: ApiRequestTarget, unknown: readonly string[], patched: KubeObject | undefined): void {
     if (unknown.length === 0 || target.fieldValidation === "Ignore") return
     const texts = unknown.map((path) => `unknown field "${path}"`)
     if (target.fieldValidation === "Warn") {
@@ -273,11 +280,11 @@ export class ResourceStore {
     }
     const { kind } = target
     const text = `strict decoding error: ${texts.join(", ")}`
-    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValue("patch", "", text)])
-    throw undecodableError(kind, text)
+    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValueCause("patch", "", text)])
+    throw undecodableBodyError(kind, text)
   }
 
-  #describeWrite(target: RequestTarget): FieldManagerWrite {
+  #describeWrite(target: ApiRequestTarget): FieldManagerWrite {
     const { kind, subresource } = target
     const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -291,9 +298,9 @@ export class ResourceStore {
   }
 
   /** Generates a name, and retries a few times if it is taken. */
-  #generateFreeName(target: RequestTarget, base: string): string {
+  #generateFreeName(target: ApiRequestTarget, base: string): string {
     let name = generateName(base)
-    for (let i = 0; i < 7 && this.#store.get(toStoreKey({ ...target, name })) !== undefined; i++)
+    for (let i = 0; i < 7 && this.#store.get(toObjectStorageKey({ ...target, name })) !== undefined; i++)
       name = generateName(base)
     return name
   }
@@ -304,7 +311,7 @@ function createEmptyObject(kind: ServedKind): KubeObject {
 }
 
 /** Returns the key of a request's object. The namespace of a cluster-scoped kind is ignored. */
-export function toStoreKey(target: Pick<RequestTarget, "kind" | "namespace" | "name">): ObjectKey {
+export function toObjectStorageKey(target: Pick<ApiRequestTarget, "kind" | "namespace" | "name">): ObjectStorageKey {
   const { kind, namespace, name } = target
   return { storageKey: kind.storageKey, namespace: kind.isNamespaced ? namespace : "", name }
 }

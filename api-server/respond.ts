@@ -1,4 +1,4 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 import type { ServerResponse } from "node:http"
 import type { JsonObject } from "./object.ts"
 
@@ -15,7 +15,7 @@ function toHeaderText(text: string): string {
 }
 
 export function respondJson(response: ServerResponse, code: number, body: JsonObject): void {
-  const text = stringifyExactJson(body)
+  const text = stringifyLosslessJson(body)
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "application/json")
   finishResponse(response, code, text)
 }

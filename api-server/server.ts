@@ -1,29 +1,29 @@
 import { once } from "node:events"
 import { unlink } from "node:fs/promises"
-import { type FailureInjection, createFailureInjection } from "./chaos.ts"
-import type { ResourceDefinition } from "./definition.ts"
-import { EventExpiry } from "./expiry.ts"
-import { ResourceHandlers } from "./handlers.ts"
-import { ApiListener } from "./http.ts"
-import { ServiceAllocator } from "./kinds/allocator.ts"
+import { type FailureInjectionSettings, createFailureInjectionSettings } from "./chaos.ts"
+import type { ServedCrd } from "./definition.ts"
+import { ExpiredEventDeleter } from "./expiry.ts"
+import { ApiResourceHandlers } from "./handlers.ts"
+import { ApiHttpListener } from "./http.ts"
+import { ClusterIpAndNodePortAllocator } from "./kinds/allocator.ts"
 import { createBuiltinKinds } from "./kinds/builtin.ts"
-import type { VersionConverter } from "./kinds/custom.ts"
-import { validateDefinition } from "./kinds/definition-validation.ts"
+import type { ApiVersionConverter } from "./kinds/custom.ts"
+import { validateCrd } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
 import { KindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
-import { toStoreKey, ResourceStore, type RequestTarget } from "./resources.ts"
+import { toObjectStorageKey, ValidatingObjectStore, type ApiRequestTarget } from "./resources.ts"
 import { ApiError } from "./status.ts"
-import { Store } from "./store.ts"
+import { RevisionedObjectStore } from "./store.ts"
 
-/** Options for `startEmbeddedApi`. */
-export interface EmbeddedApiOptions {
+/** Options for `startEmbeddedApiServer`. */
+export interface EmbeddedApiServerOptions {
   /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
   readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
-  readonly definitions: readonly ResourceDefinition[]
+  readonly definitions: readonly ServedCrd[]
   /** Version conversions by CRD name, such as `bgppeers.metallb.io`. Without one, only `apiVersion` changes. */
-  readonly conversions?: Readonly<Record<string, VersionConverter>>
+  readonly conversions?: Readonly<Record<string, ApiVersionConverter>>
   /** Objects to create at start if they do not exist, in order. List namespaces first. */
   readonly seeds?: readonly JsonObject[]
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
@@ -45,14 +45,14 @@ export interface EmbeddedApiOptions {
 export type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
 
 /** A running embedded API server. */
-export interface EmbeddedApi {
+export interface EmbeddedApiServer {
   /** The URL of the first TCP listener, or an empty string if there is none. */
   readonly url: string
-  readonly chaos: FailureInjection
+  readonly chaos: FailureInjectionSettings
   /** Direct access to objects, with the same validation as over HTTP. */
-  readonly objects: DirectObjectClient
+  readonly objects: InProcessApiClient
   readonly revision: () => number
-  readonly counts: () => EmbeddedApiCounts
+  readonly counts: () => EmbeddedApiServerCounts
   /** Drops the watch history. Watches from an earlier revision get 410 Expired. */
   compact(): void
   /** Ends every open watch. */
@@ -60,7 +60,7 @@ export interface EmbeddedApi {
   close(): Promise<void>
 }
 
-export interface EmbeddedApiCounts {
+export interface EmbeddedApiServerCounts {
   readonly objects: number
   readonly watches: number
   readonly requests: number
@@ -68,7 +68,7 @@ export interface EmbeddedApiCounts {
   readonly slowWatchersClosed: number
 }
 
-export interface DirectObjectClient {
+export interface InProcessApiClient {
   get(apiVersion: string, kind: string, name: string, namespace?: string): KubeObject | undefined
   list(apiVersion: string, kind: string, namespace?: string): KubeObject[]
   /**
@@ -84,15 +84,18 @@ export interface DirectObjectClient {
 const CRDS = "apiextensions.k8s.io/customresourcedefinitions"
 
 /** Starts an API server with the four system namespaces, the `kubernetes` Service, and the definitions and seeds. */
-export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<EmbeddedApi> {
+export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions): Promise<EmbeddedApiServer> {
   const nowMs = options.nowMs ?? Date.now
-  const store = new Store({ events: options.historyEvents ?? 10_000, objects: options.maxObjects ?? 200_000 })
+  const store = new RevisionedObjectStore({
+    events: options.historyEvents ?? 10_000,
+    objects: options.maxObjects ?? 200_000,
+  })
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
-  const allocator = new ServiceAllocator(networks, options.nodePorts ?? [30_000, 32_767])
+  const allocator = new ClusterIpAndNodePortAllocator(networks, options.nodePorts ?? [30_000, 32_767])
   const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
-  const resources = new ResourceStore(store, nowMs)
+  const resources = new ValidatingObjectStore(store, nowMs)
 
-  const expiry = new EventExpiry(store, nowMs, {
+  const expiry = new ExpiredEventDeleter(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
     count: options.maxEvents ?? 10_000,
   })
@@ -107,7 +110,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
 
   function syncDefinition(crdName: string, now: KubeObject | undefined): void {
     if (now !== undefined) {
-      if (validateDefinition(now).length === 0) registry.define(now as unknown as ResourceDefinition)
+      if (validateCrd(now).length === 0) registry.define(now as unknown as ServedCrd)
       return
     }
     for (const kind of registry.remove(crdName)) {
@@ -127,8 +130,8 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   for (const seed of options.seeds ?? []) createIfAbsent(objects, seed)
   store.history.compact(store.revision)
 
-  const handlers = new ResourceHandlers(store, resources, nowMs)
-  const chaos = createFailureInjection()
+  const handlers = new ApiResourceHandlers(store, resources, nowMs)
+  const chaos = createFailureInjectionSettings()
   const shared = {
     store,
     registry,
@@ -140,7 +143,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   }
   const listeners = await Promise.all(
     options.listen.map(async (address) => {
-      const listener = new ApiListener(shared)
+      const listener = new ApiHttpListener(shared)
       if ("socket" in address) {
         await unlink(address.socket).catch(() => undefined)
         listener.server.listen(address.socket)
@@ -149,7 +152,7 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
       return listener
     }),
   )
-  const sum = (count: (listener: ApiListener) => number) =>
+  const sum = (count: (listener: ApiHttpListener) => number) =>
     listeners.reduce((total, listener) => total + count(listener), 0)
   return {
     url: listeners.map((listener) => getUrl(listener)).find((url) => url !== "") ?? "",
@@ -179,13 +182,13 @@ export async function startEmbeddedApi(options: EmbeddedApiOptions): Promise<Emb
   }
 }
 
-function getUrl(listener: ApiListener): string {
+function getUrl(listener: ApiHttpListener): string {
   const address = listener.server.address()
   if (address === null || typeof address === "string") return ""
   return `http://${address.family === "IPv6" ? `[${address.address}]` : address.address}:${address.port}`
 }
 
-function createIfAbsent(objects: DirectObjectClient, object: JsonObject): void {
+function createIfAbsent(objects: InProcessApiClient, object: JsonObject): void {
   try {
     objects.create(object)
   } catch (error) {
@@ -193,7 +196,7 @@ function createIfAbsent(objects: DirectObjectClient, object: JsonObject): void {
   }
 }
 
-function buildKubernetesService(allocator: ServiceAllocator): JsonObject {
+function buildKubernetesService(allocator: ClusterIpAndNodePortAllocator): JsonObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -207,7 +210,7 @@ function buildKubernetesService(allocator: ServiceAllocator): JsonObject {
   }
 }
 
-function toDefinitionObject(definition: ResourceDefinition): JsonObject {
+function toDefinitionObject(definition: ServedCrd): JsonObject {
   const { plural } = definition.spec.names
   return {
     ...(cloneJson(definition) as unknown as JsonObject),
@@ -217,27 +220,31 @@ function toDefinitionObject(definition: ResourceDefinition): JsonObject {
   }
 }
 
-function createDirectClient(registry: KindRegistry, resources: ResourceStore, store: Store): DirectObjectClient {
+function createDirectClient(
+  registry: KindRegistry,
+  resources: ValidatingObjectStore,
+  store: RevisionedObjectStore,
+): InProcessApiClient {
   const toTarget = (
     apiVersion: string,
     kindName: string,
     name: string,
     namespace: string,
     subresource = "",
-  ): RequestTarget => {
+  ): ApiRequestTarget => {
     const kind = registry.findByKind(apiVersion, kindName)
     if (kind === undefined) throw new Error(`no resource ${kindName} of ${apiVersion} is served`)
     const manager = "kube-apiserver"
     return { kind, namespace, name, subresource, manager, isDryRun: false, fieldValidation: "Warn", warnings: [] }
   }
-  const getObjectTarget = (object: JsonObject, subresource = ""): RequestTarget => {
+  const getObjectTarget = (object: JsonObject, subresource = ""): ApiRequestTarget => {
     const { apiVersion, kind, metadata } = object as KubeObject
     return toTarget(apiVersion, kind, metadata.name ?? "", metadata.namespace ?? "", subresource)
   }
   return {
     get: (apiVersion, kindName, name, namespace = "") => {
       const resolved = toTarget(apiVersion, kindName, name, namespace)
-      const object = store.get(toStoreKey(resolved))
+      const object = store.get(toObjectStorageKey(resolved))
       return object === undefined ? undefined : cloneJson(toServedVersion(resolved.kind, object))
     },
     list: (apiVersion, kindName, namespace = "") => {
@@ -247,7 +254,7 @@ function createDirectClient(registry: KindRegistry, resources: ResourceStore, st
     create: (object) => cloneJson(resources.create(getObjectTarget(object), object)),
     put: (object) => {
       const target = getObjectTarget(object)
-      const present = store.get(toStoreKey(target))
+      const present = store.get(toObjectStorageKey(target))
       const body = cloneJson(object) as KubeObject
       if (present === undefined) resources.create(target, body)
       else {

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedKind } from "./kinds/kind.ts"
-import { type StatusCause, type JsonObject, formatValue } from "./object.ts"
+import { type StatusCause, type JsonObject, formatJsonValue } from "./object.ts"
 
 /**
  * An error that is returned to the client as a Status. Handlers throw it, and `http.ts` writes it. Any other exception is a bug.
@@ -47,7 +47,10 @@ export function badRequestError(message: string): ApiError {
 }
 
 /** Creates the 400 error for a body that cannot be decoded as this kind. */
-export function undecodableError({ kind, version }: Pick<ServedKind, "kind" | "version">, reason: string): ApiError {
+export function undecodableBodyError(
+  { kind, version }: Pick<ServedKind, "kind" | "version">,
+  reason: string,
+): ApiError {
   return badRequestError(`${kind} in version "${version}" cannot be handled as a ${kind}: ${reason}`)
 }
 
@@ -125,19 +128,19 @@ export function tooManyRequestsError(): ApiError {
   return new ApiError(429, "TooManyRequests", text, { retryAfterSeconds: 1 }, { "retry-after": "1" })
 }
 
-export function expiredError(message: string): ApiError {
+export function resourceVersionExpiredError(message: string): ApiError {
   return new ApiError(410, "Expired", message)
 }
 
 /** Creates the error for a requested resource version that is newer than the store's. */
-export function tooLargeVersionError(requested: number, current: number): ApiError {
+export function resourceVersionTooLargeError(requested: number, current: number): ApiError {
   return new ApiError(504, "Timeout", `Too large resource version: ${requested}, current: ${current}`, {
     causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }],
     retryAfterSeconds: 1,
   })
 }
 
-export const requiredField = (field: string, detail = ""): StatusCause => ({
+export const requiredFieldCause = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
@@ -145,28 +148,28 @@ export const requiredField = (field: string, detail = ""): StatusCause => ({
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
 export function formatErrorValue(value: unknown): string {
-  return typeof value === "string" ? JSON.stringify(value) : formatValue(value)
+  return typeof value === "string" ? JSON.stringify(value) : formatJsonValue(value)
 }
 
-export const invalidValue = (field: string, value: unknown, detail: string): StatusCause => ({
+export const invalidValueCause = (field: string, value: unknown, detail: string): StatusCause => ({
   reason: "FieldValueInvalid",
   message: `Invalid value: ${formatErrorValue(value)}: ${detail}`,
   field,
 })
 
-export const unsupportedValue = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
+export const unsupportedValueCause = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
   reason: "FieldValueNotSupported",
   message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
   field,
 })
 
-export const duplicateValue = (field: string, value: unknown): StatusCause => ({
+export const duplicateValueCause = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
   message: `Duplicate value: ${formatErrorValue(value)}`,
   field,
 })
 
-export const forbiddenField = (field: string, detail: string): StatusCause => ({
+export const forbiddenFieldCause = (field: string, detail: string): StatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,
   field,

@@ -1,12 +1,12 @@
-import { WatchHistory, type StoreEvent } from "./history.ts"
-import { type ObjectKey, type KubeObject, getObjectPath } from "./object.ts"
+import { WatchEventHistory, type ObjectChangeEvent } from "./history.ts"
+import { type ObjectStorageKey, type KubeObject, formatNamespacedName } from "./object.ts"
 
 /**
  * Stores all objects under one revision counter. Each write creates one event with the next revision, which becomes the object's
  * `metadata.resourceVersion`. Stored objects are shared, and readers must not mutate them.
  */
-export class Store {
-  readonly history: WatchHistory
+export class RevisionedObjectStore {
+  readonly history: WatchEventHistory
   readonly #objects = new Map<string, Map<string, KubeObject>>()
   readonly #uids = new Set<string>()
   readonly #maxObjects: number
@@ -14,7 +14,7 @@ export class Store {
   #count = 0
 
   constructor(limits: { readonly events: number; readonly objects: number }) {
-    this.history = new WatchHistory(limits.events)
+    this.history = new WatchEventHistory(limits.events)
     this.#maxObjects = limits.objects
   }
 
@@ -30,8 +30,8 @@ export class Store {
     return this.#count >= this.#maxObjects
   }
 
-  get(key: ObjectKey): KubeObject | undefined {
-    return this.#objects.get(key.storageKey)?.get(getObjectPath(key))
+  get(key: ObjectStorageKey): KubeObject | undefined {
+    return this.#objects.get(key.storageKey)?.get(formatNamespacedName(key))
   }
 
   hasUid(uid: string): boolean {
@@ -49,7 +49,7 @@ export class Store {
   }
 
   /** Returns the keys of all objects in a namespace. */
-  listKeysInNamespace(namespace: string): ObjectKey[] {
+  listKeysInNamespace(namespace: string): ObjectStorageKey[] {
     const prefix = `${namespace}/`
     return [...this.#objects].flatMap(([storageKey, paths]) =>
       [...paths.keys()]
@@ -62,17 +62,19 @@ export class Store {
   listAt(storageKey: string, namespace: string, revision: number): KubeObject[] | undefined {
     const events = this.history.listSince(revision)
     if (events === undefined) return undefined
-    const objects = new Map(this.list(storageKey, namespace).map((object) => [getObjectPath(object.metadata), object]))
+    const objects = new Map(
+      this.list(storageKey, namespace).map((object) => [formatNamespacedName(object.metadata), object]),
+    )
     for (const event of events.toReversed()) {
       if (event.key.storageKey !== storageKey || (namespace !== "" && event.key.namespace !== namespace)) continue
-      if (event.old === undefined) objects.delete(getObjectPath(event.key))
-      else objects.set(getObjectPath(event.key), event.old)
+      if (event.old === undefined) objects.delete(formatNamespacedName(event.key))
+      else objects.set(formatNamespacedName(event.key), event.old)
     }
     return [...objects].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, object]) => object)
   }
 
   /** Stores an object at the next revision, without validation. */
-  put(key: ObjectKey, object: KubeObject): KubeObject {
+  put(key: ObjectStorageKey, object: KubeObject): KubeObject {
     const old = this.get(key)
     const stored = this.#stampRevision(object)
     this.#set(key, stored)
@@ -81,10 +83,10 @@ export class Store {
   }
 
   /** Removes an object and returns its last state with the revision of the deletion, or undefined if it does not exist. */
-  remove(key: ObjectKey, last?: KubeObject): KubeObject | undefined {
+  remove(key: ObjectStorageKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined
-    this.#objects.get(key.storageKey)?.delete(getObjectPath(key))
+    this.#objects.get(key.storageKey)?.delete(formatNamespacedName(key))
     this.#count--
     if (old.metadata.uid !== undefined) this.#uids.delete(old.metadata.uid)
     const stored = this.#stampRevision(last ?? old)
@@ -92,10 +94,10 @@ export class Store {
     return stored
   }
 
-  #set(key: ObjectKey, object: KubeObject): void {
+  #set(key: ObjectStorageKey, object: KubeObject): void {
     if (this.get(key) === undefined) this.#count++
     const objects = this.#objects.get(key.storageKey) ?? new Map<string, KubeObject>()
-    this.#objects.set(key.storageKey, objects.set(getObjectPath(key), object))
+    this.#objects.set(key.storageKey, objects.set(formatNamespacedName(key), object))
     if (object.metadata.uid !== undefined) this.#uids.add(object.metadata.uid)
   }
 
@@ -104,7 +106,7 @@ export class Store {
     return { ...object, metadata: { ...object.metadata, resourceVersion: String(this.#revision) } }
   }
 
-  #emit(event: Omit<StoreEvent, "revision">): void {
+  #emit(event: Omit<ObjectChangeEvent, "revision">): void {
     this.history.append({ ...event, revision: this.#revision })
   }
 }

@@ -6,7 +6,7 @@ import { badRequestError } from "./status.ts"
 export const servedSubresources: ReadonlySet<string> = new Set(["status", "scale", "token"])
 
 /** Returns the Scale subresource of a workload. */
-export function toScale(object: KubeObject): JsonObject {
+export function toScaleSubresource(object: KubeObject): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata
   const labels = getAtPath(object, "spec", "selector", "matchLabels")
   const selector = isObject(labels) ? Object.entries(labels).map(([key, value]) => `${key}=${String(value)}`) : []
@@ -23,8 +23,8 @@ export function toScale(object: KubeObject): JsonObject {
  * Applies a Scale, or a merge patch of one, to a workload.
  * @throws {ApiError} 400 if `replicas` is invalid.
  */
-export function applyScale(object: KubeObject, change: unknown): KubeObject {
-  const wanted = isObject(change) ? applyMergePatch(toScale(object), change) : undefined
+export function applyScaleSubresource(object: KubeObject, change: unknown): KubeObject {
+  const wanted = isObject(change) ? applyMergePatch(toScaleSubresource(object), change) : undefined
   const replicas = getAtPath(wanted, "spec", "replicas")
   if (typeof replicas !== "number" || replicas < 0) throw badRequestError("spec.replicas must be a number of 0 or more")
   const resourceVersion = getAtPath(change, "metadata", "resourceVersion")
@@ -39,7 +39,7 @@ export function applyScale(object: KubeObject, change: unknown): KubeObject {
 const defaultTokenSeconds = 3600
 
 /** Responds to a TokenRequest with a dummy token. This server has no users. */
-export function issueToken(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
+export function issueDummyServiceAccountToken(account: KubeObject, request: JsonObject, nowMs: number): JsonObject {
   const seconds = getAtPath(request, "spec", "expirationSeconds")
   const expirationSeconds = typeof seconds === "number" && seconds > 0 ? seconds : defaultTokenSeconds
   const { namespace, name, uid } = account.metadata

@@ -1,4 +1,4 @@
-import { stringifyExactJson } from "../common/exact-json.ts"
+import { stringifyLosslessJson } from "../common/exact-json.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { formatAge } from "./duration.ts"
 import type { AdditionalPrinterColumn } from "./definition.ts"
@@ -7,7 +7,7 @@ import { nameColumn } from "./kinds/columns.ts"
 import type { TableColumn, ServedKind } from "./kinds/kind.ts"
 import { type JsonObject, type KubeObject, omit } from "./object.ts"
 
-export type IncludeObject = "None" | "Metadata" | "Object"
+export type TableIncludeObjectPolicy = "None" | "Metadata" | "Object"
 
 /** Builds the `meta.k8s.io/v1` Table that kubectl prints. `metadata` is that of the list or of the single object. */
 export function buildTableResponse(
@@ -16,7 +16,7 @@ export function buildTableResponse(
   options: {
     readonly metadata: JsonObject
     readonly version: string
-    readonly include: IncludeObject
+    readonly include: TableIncludeObjectPolicy
     readonly nowMs: number
     /** Whether to include the column definitions. A watch sends them only once. */
     readonly hasColumns: boolean
@@ -71,6 +71,6 @@ function renderCell(column: AdditionalPrinterColumn, found: readonly unknown[], 
     case "date":
       return typeof value === "string" ? formatAge(value, nowMs) : null
     default:
-      return found.map((item) => (typeof item === "string" ? item : stringifyExactJson(item))).join(",")
+      return found.map((item) => (typeof item === "string" ? item : stringifyLosslessJson(item))).join(",")
   }
 }

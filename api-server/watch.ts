@@ -1,30 +1,30 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { StoreEvent } from "./history.ts"
+import type { ObjectChangeEvent } from "./history.ts"
 import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import { parseSelectors, parseResourceVersion } from "./list.ts"
 import type { JsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
 import type { ObjectPredicate } from "./selectors.ts"
-import { ApiError, badRequestError, expiredError, tooLargeVersionError } from "./status.ts"
-import type { Store } from "./store.ts"
+import { ApiError, badRequestError, resourceVersionExpiredError, resourceVersionTooLargeError } from "./status.ts"
+import type { RevisionedObjectStore } from "./store.ts"
 
 /** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
-export interface WatchSink {
+export interface WatchEventSink {
   send(event: { readonly type: string; readonly object: JsonObject }): void
   close(): void
 }
 
 /** Renders an object as itself, as a Table row or as its metadata. */
-export type WatchRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
+export type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
 export interface WatchOptions {
-  readonly store: Store
+  readonly store: RevisionedObjectStore
   readonly kind: ServedKind
   readonly namespace: string
   readonly query: URLSearchParams
-  readonly render: WatchRenderer
+  readonly render: WatchObjectRenderer
   readonly bookmarkIntervalMs: number
-  readonly sink: WatchSink
+  readonly sink: WatchEventSink
 }
 
 /**
@@ -46,7 +46,7 @@ export function serveWatch(options: WatchOptions): () => void {
       { group: "meta.k8s.io", kind: "ListOptions" },
     )
   }
-  if (from !== undefined && from > store.revision) throw tooLargeVersionError(from, store.revision)
+  if (from !== undefined && from > store.revision) throw resourceVersionTooLargeError(from, store.revision)
   let isFirst = true
   const send = (type: string, object: KubeObject) => {
     sink.send({ type, object: options.render(toServedVersion(kind, object), isFirst) })
@@ -67,7 +67,10 @@ export function serveWatch(options: WatchOptions): () => void {
     const missed = store.history.listSince(from)
     if (missed === undefined) {
       const oldest = store.history.compactedRevision
-      sink.send({ type: "ERROR", object: expiredError(`too old resource version: ${from} (${oldest})`).body })
+      sink.send({
+        type: "ERROR",
+        object: resourceVersionExpiredError(`too old resource version: ${from} (${oldest})`).body,
+      })
       sink.close()
       return () => undefined
     }
@@ -93,7 +96,7 @@ export function serveWatch(options: WatchOptions): () => void {
 
 /** Forwards an event. An object that starts or stops matching the selectors appears as ADDED or DELETED. */
 function relay(
-  event: StoreEvent,
+  event: ObjectChangeEvent,
   kind: ServedKind,
   namespace: string,
   matches: ObjectPredicate,
@@ -115,7 +118,7 @@ function relay(
 const isTrue = (text: string | null): boolean => text === "true" || text === "1"
 
 /** Returns true if the query of a list request asks for a watch. */
-export const isWatch = (query: URLSearchParams): boolean => isTrue(query.get("watch"))
+export const isWatchQuery = (query: URLSearchParams): boolean => isTrue(query.get("watch"))
 
 function parseTimeoutSeconds(query: URLSearchParams): number {
   const text = query.get("timeoutSeconds") ?? ""

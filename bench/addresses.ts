@@ -9,9 +9,9 @@ import path from "node:path"
 import { createInterface, type Interface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { lockLab, checkPrerequisites, unlockLab } from "../lab/lock.ts"
+import { lockLab, checkLabPrerequisites, cleanUpAndUnlockLab } from "../lab/lock.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildNetwork, readNodeMacs } from "../lab/network.ts"
+import { buildLabNetwork, readNodeMacs } from "../lab/network.ts"
 import type { FirstAnnouncements } from "./addresses/listener.ts"
 import { addressesLedBy } from "./addresses/plan.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -145,18 +145,18 @@ async function measure(count: number, prober: string): Promise<Row> {
 /** Formats the addresses as the prober's arguments. */
 const addressesOf = (count: number): readonly string[] => [addressesLedBy("node-1", "node-2", count).join(",")]
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 await lockLab(lab)
 const directory = mkdtempSync(path.join(tmpdir(), "troupe-addresses-"))
 const prober = path.join(directory, "prober")
 execFileSync("gcc", ["-O2", "-Wall", "-o", prober, proberSource], { stdio: "inherit" })
 const rows: Row[] = []
 try {
-  await buildNetwork(lab)
+  await buildLabNetwork(lab)
   for (const count of values.addresses) rows.push(await measure(count, prober))
 } finally {
   await stopAll()
-  await unlockLab(lab)
+  await cleanUpAndUnlockLab(lab)
   rmSync(directory, { recursive: true })
 }
 console.log(`addresses on one node; ${values.runs} runs, load average ${loadavg()[0]?.toFixed(1)}`)

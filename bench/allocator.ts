@@ -11,7 +11,7 @@
 // The figures are medians of the rounds in CPU time, which other load on the machine disturbs less than wall time.
 import { AllocationTable } from "../decisions/allocation/allocation-table.ts"
 import { decideAllocation } from "../decisions/allocation/decide.ts"
-import { type SharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
+import { type AddressSharingConstraints, PoolAllocator } from "../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../config/snapshot.ts"
 import { startController } from "../test/support/allocator/running.ts"
 import { poolsOf } from "../test/support/pools.ts"
@@ -28,7 +28,7 @@ const roundMs = 200
 const maxServices = 500_000
 const poolCount = 1_000
 
-const terms = (key: string): SharingConstraints => ({ key, ports: ["TCP/80"], sharing: "", backend: "" })
+const terms = (key: string): AddressSharingConstraints => ({ key, ports: ["TCP/80"], sharing: "", backend: "" })
 
 const cpuMs = (): number => {
   const { user, system } = process.threadCpuUsage()

@@ -1,7 +1,7 @@
 // Measures the CPU time of a change in the announcer and its actors. Three nodes run on virtual time, and the threads
 // only record their messages.
 // `node bin/with-node.mjs bench/announcer.ts [--services 10000] [--rounds 30]`
-import type { Member } from "../cluster/messages.ts"
+import type { GossipMember } from "../cluster/messages.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
 import { node } from "../test/support/announcer/facts.ts"
 import { member, plain, put, speaker } from "../test/support/speaker/harness.ts"
@@ -12,7 +12,7 @@ import { parseBenchOptions } from "./support/arguments.ts"
 const { services, rounds } = parseBenchOptions({ services: 10_000, rounds: 30 })
 
 const addressOf = (i: number): string => `10.${100 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`
-const troupeMember = (name: string, state: Member["state"] = "alive"): Member => ({
+const troupeMember = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
   ...member(name, state),
   nodeMeta: { version: nodeMetaVersion, macs: [`02:00:00:00:00:${name.charCodeAt(0).toString(16)}`] },
 })

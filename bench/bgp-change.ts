@@ -8,7 +8,7 @@
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
 import type { DesiredPeer, RouteGroup } from "../actors/session/messages.ts"
-import { diffRibOut, buildUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
+import { diffRibOut, buildBgpUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
@@ -73,7 +73,7 @@ function alone(): number[] {
     const wanted = [setAt(i)]
     const startMs = performance.now()
     const diff = diffRibOut(wanted, sent, context, whole)
-    for (const { key, prefixes: line } of buildUpdates(diff, context)) {
+    for (const { key, prefixes: line } of buildBgpUpdates(diff, context)) {
       for (const { text } of line) {
         if (key === undefined) sent.delete(text)
         else sent.set(text, key)

@@ -6,9 +6,9 @@
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
 import * as actions from "../lab/actions.ts"
 import { systemNamespace } from "../lab/objects.ts"
-import { defineRouterProgram } from "../lab/router.ts"
+import { defineBirdProgram } from "../lab/router.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { addClusterService, installTroupe } from "../dev-cluster/troupe.ts"
+import { createDemoService, installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
 import { Results } from "./dead-node/results.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -30,7 +30,7 @@ async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
     const spec = { receiveInterval: bfdMs, transmitInterval: bfdMs }
     await cluster.apply([{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata: inSystem("fast"), spec }])
     await cluster.processes.kill("router")
-    cluster.processes.start(defineRouterProgram(cluster.layout, bfdMs))
+    cluster.processes.start(defineBirdProgram(cluster.layout, bfdMs))
   }
   const theRouter = ["--namespace", systemNamespace, "bgppeer", "router"]
   const before = JSON.parse(await cluster.kubectl(["get", ...theRouter, "--output=jsonpath={.spec}"])) as object
@@ -42,7 +42,7 @@ async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
 
 async function addWithPolicy(cluster: DevCluster, pool: string, externalTrafficPolicy: string): Promise<string> {
   const name = `${pool}-${externalTrafficPolicy.toLowerCase()}`
-  const { ipv4 } = await addClusterService(cluster, name, pool)
+  const { ipv4 } = await createDemoService(cluster, name, pool)
   await cluster.kubectl(["patch", "service", name, "--patch", JSON.stringify({ spec: { externalTrafficPolicy } })])
   return ipv4
 }
@@ -57,7 +57,7 @@ async function prepare(cluster: DevCluster, peer: string) {
   const cases = [`BGP, ${peer}, Cluster`, `BGP, ${peer}, Local`, "layer 2, Local"]
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   return async () => {
-    for (const ip of routed) await actions.waitForRoute(cluster, `${ip}/32`, nodes, 180_000)
+    for (const ip of routed) await actions.waitForBgpRoute(cluster, `${ip}/32`, nodes, 180_000)
     const choose = async () => ({ node: await actions.waitForArpReply(cluster, onSegment), loses: "power" })
     const { loss, outcomes } = await lose(cluster, choose, [...routed, onSegment], options.seconds)
     for (const [i, outcome] of outcomes.entries()) results.add(cases[i] ?? "", outcome)

@@ -4,7 +4,7 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { runIpBatch, runProgram } from "../lab/run.ts"
-import { checkPrerequisites } from "../lab/lock.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildLayer2Pool, buildService } from "../lab/objects.ts"
@@ -34,7 +34,7 @@ const speakersCpuSeconds = (lab: Lab): number =>
     .flatMap(({ name }) => [...readThreadCpuTimes(lab.processes.pid(name) ?? 0).values()])
     .reduce((sum, ns) => sum + ns / 1e9, 0)
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 const lab = await startLab(createLabLayout(values.name, 3), { report: () => undefined })
 try {
   await fill(lab)

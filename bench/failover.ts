@@ -7,9 +7,9 @@ import { type ChildProcess, spawn } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { addService, applyConfiguration } from "../lab/actions.ts"
+import { addService, applyLabPoolsAndPeer } from "../lab/actions.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
-import { checkPrerequisites } from "../lab/lock.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { lossyNodes } from "./failover/lossy.ts"
 import { createLabLayout } from "../lab/layout.ts"
@@ -106,7 +106,7 @@ async function withLab(
 ): Promise<void> {
   const lab = await startLab(createLabLayout(values.name, nodes), { report: () => undefined }, { speakerFlags })
   try {
-    await applyConfiguration(lab)
+    await applyLabPoolsAndPeer(lab)
     const prober = probe(lab, await addService(lab, "web"))
     try {
       await work(lab, prober)
@@ -170,7 +170,7 @@ async function quiet(nodes: number, minutes: number): Promise<void> {
   })
 }
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 if (values["quiet-minutes"] > 0) {
   for (const nodes of values.nodes) await quiet(nodes, values["quiet-minutes"])
 } else {

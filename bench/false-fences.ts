@@ -20,7 +20,7 @@ import { systemNamespace } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../dev-cluster/process.ts"
-import { type PollingClient, startPollingClient } from "../dev-cluster/polling-client.ts"
+import { type HttpPollingClient, startHttpPollingClient } from "../dev-cluster/polling-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import {
   type SeededChoices,
@@ -72,7 +72,7 @@ async function explain(cluster: DevCluster): Promise<void> {
     console.log(await cluster.kubectl(query).catch(String))
 }
 
-async function disturb(cluster: DevCluster, client: PollingClient, chance: SeededChoices): Promise<void> {
+async function disturb(cluster: DevCluster, client: HttpPollingClient, chance: SeededChoices): Promise<void> {
   const kind = chance.of(chosen)
   const isLossy = chance.between(1, 3) === 1
   const [requestsBefore, failed, dead] = [
@@ -111,7 +111,7 @@ async function disturbAll(cluster: DevCluster): Promise<void> {
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
     cluster.processes.start({ name: `busy-${i}`, ...withParentDeathSignal("sh", ["-c", "while :; do :; done"]) })
-  const client = startPollingClient(cluster.layout.client.namespace, ip)
+  const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)
   try {

@@ -5,14 +5,14 @@ import { setTimeout } from "node:timers/promises"
 import { requestDrain } from "../admin/connect/debug-client.ts"
 import {
   addService,
-  applyConfiguration,
+  applyLabPoolsAndPeer,
   waitForArpReply,
-  waitForRoute,
-  waitForSpeakersToAgree,
+  waitForBgpRoute,
+  waitForGossipConvergence,
 } from "../lab/actions.ts"
-import { checkPrerequisites } from "../lab/lock.ts"
-import { getNodeHost, type Lab, startLab } from "../lab/lab.ts"
-import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
+import { getLabNode, type Lab, startLab } from "../lab/lab.ts"
+import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildNode as nodeObject } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -29,7 +29,7 @@ interface Way {
 
 const taints = (lab: Lab, node: string, ...keys: readonly string[]) =>
   lab.kube.apply({
-    ...nodeObject(getNodeHost(lab.layout, node)),
+    ...nodeObject(getLabNode(lab.layout, node)),
     spec: { taints: keys.length === 0 ? null : keys.map((key) => ({ key, effect: "NoSchedule" })) },
   })
 const taint = (key: string): Way => ({
@@ -50,8 +50,8 @@ const ways: Readonly<Record<string, Way>> = {
   },
   drain: {
     description: "troupe drain, troupe undrain",
-    leave: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "drain", false)),
-    back: async (lab, node) => void (await requestDrain(getDebugSocketPath(lab.layout, node), "undo", false)),
+    leave: async (lab, node) => void (await requestDrain(getLabDebugSocketPath(lab.layout, node), "drain", false)),
+    back: async (lab, node) => void (await requestDrain(getLabDebugSocketPath(lab.layout, node), "undo", false)),
   },
   taint: taint("troupe.dev/drain"),
   "out-of-service": taint("node.kubernetes.io/out-of-service"),
@@ -103,12 +103,12 @@ function row(description: string, runs: readonly Outcome[]): string {
   return `${description.padEnd(44)}${cells.map((cell) => cell.padStart(10)).join("")}  ${reasons}`.trimEnd()
 }
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 const lab = await startLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
-  await applyConfiguration(lab)
+  await applyLabPoolsAndPeer(lab)
   const [ip, routed] = [await addService(lab, "web"), await addService(lab, "routed", "routed")]
-  await waitForSpeakersToAgree(lab)
+  await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const all = lab.layout.nodes.map(({ name }) => name)
   const prober = probe(lab, ip)
@@ -122,7 +122,7 @@ try {
       return true
     })
     await pollUntil(`${leader} to answer`, 60_000, async () => (prober.now() === leader ? true : undefined))
-    if (lab.hasRouter) await waitForRoute(lab, `${routed}/32`, all, 60_000)
+    if (lab.hasRouter) await waitForBgpRoute(lab, `${routed}/32`, all, 60_000)
   }
   const perSecond = values.rate
   console.log(

@@ -10,8 +10,8 @@ import path from "node:path"
 import tls from "node:tls"
 import { fileURLToPath } from "node:url"
 import * as actions from "../lab/actions.ts"
-import { checkPrerequisites } from "../lab/lock.ts"
-import { type Lab, getNodeHost, startLab } from "../lab/lab.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
+import { type Lab, getLabNode, startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
@@ -87,11 +87,11 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   const speakerFlags = key === "with" ? [`--ml-secret-key-path=${secret}`] : []
   const lab = await startLab(createLabLayout(`hostile${process.pid}`, 2), { report: console.error }, { speakerFlags })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const { ipv4, ipv6 } = await actions.addDualStackService(lab, "web")
     const leader = await actions.waitForArpReply(lab, ipv4)
-    const { address } = getNodeHost(lab.layout, leader)
+    const { address } = getLabNode(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
     const inClient = ["ip", "netns", "exec", lab.layout.client.namespace]
     const arping = ["-i", "eth0", "-C", "1", "-w", "1", ipv4]
@@ -101,7 +101,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
       const args = [process.execPath, attacker, attack, address, "7946", `${seconds}`, ...names, ipv6]
       const command = attack === "none" ? undefined : [...inClient, ...args]
       print(attack, key, await attacked(lab.processes.pid(leader) ?? 0, command, probe))
-      await actions.waitForSpeakersToAgree(lab)
+      await actions.waitForGossipConvergence(lab)
     }
     if (key === "without") await controllerUnderAttack(lab)
   } finally {
@@ -164,7 +164,7 @@ async function freePort(): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0
 }
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 console.log(`${seconds} s each; load average ${loadavg()[0]?.toFixed(1)}\n`)
 console.log("| attack | key | memory before, MiB | growth, MiB | CPU | questions answered |\n|---|---|---|---|---|---|")
 for (const key of ["with", "without"] as const) if (keys.includes(key)) await speakerUnderAttack(key)

@@ -4,8 +4,8 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import { curl } from "../lab/client.ts"
-import { readServiceAddress, applyConfiguration } from "../lab/actions.ts"
-import { checkPrerequisites } from "../lab/lock.ts"
+import { readServiceAddress, applyLabPoolsAndPeer } from "../lab/actions.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
 import { buildService } from "../lab/objects.ts"
@@ -15,11 +15,11 @@ import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
 const runs = 20
-await checkPrerequisites()
+await checkLabPrerequisites()
 const lab = await startLab(createLabLayout("bench", 3), { report: () => undefined })
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-bench-"))
 try {
-  await applyConfiguration(lab)
+  await applyLabPoolsAndPeer(lab)
   const rows: { apply: number; address: number; curl: number }[] = []
   // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {

@@ -5,13 +5,13 @@
 //
 // `scale.ts --only memory --metallb DIRECTORY` compares the working set with MetalLB's.
 import { setTimeout } from "node:timers/promises"
-import type { LabObject } from "../lab/kube.ts"
+import type { LabKubernetesObject } from "../lab/kube.ts"
 import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../dev-cluster/demo.ts"
-import { addClusterService, buildDemoDeployment, installTroupe, waitForSpeakers } from "../dev-cluster/troupe.ts"
+import { createDemoService, buildDemoDeployment, installTroupe, waitForSpeakerRollout } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onCluster } from "./support/cluster.ts"
@@ -41,7 +41,7 @@ async function readWorkingSets(cluster: DevCluster) {
 async function measure(cluster: DevCluster, ip: string): Promise<void> {
   for (let run = 0; run < options.runs; run++) {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
-    await waitForSpeakers(cluster)
+    await waitForSpeakerRollout(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
     await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
@@ -60,7 +60,9 @@ async function addManyServices(cluster: DevCluster, count: number): Promise<void
   const more = Array.from({ length: count }, (_, i) => buildService(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
   await pollUntil("addresses for all", 300_000, async () => {
-    const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as { items: LabObject[] }
+    const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {
+      items: LabKubernetesObject[]
+    }
     return items.filter((one) => getServiceIps(one).length > 0).length > count
   })
 }
@@ -69,7 +71,7 @@ const isDone = await onCluster("memory", async (cluster) => {
   await installTroupe(cluster)
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await cluster.apply(buildLabConfiguration(cluster.layout).filter(({ kind }) => options.bgp || kind !== "BGPPeer"))
-  const { ipv4 } = await addClusterService(cluster, "web")
+  const { ipv4 } = await createDemoService(cluster, "web")
   if (options.services > 1) await addManyServices(cluster, options.services - 1)
   await measure(cluster, ipv4)
 })

@@ -3,7 +3,7 @@
 // the first lab has finished all rounds, which takes about 40 s even with `--seconds 2`.
 import os from "node:os"
 import { setTimeout } from "node:timers/promises"
-import { checkPrerequisites } from "../lab/lock.ts"
+import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
 import { buildLayer2Pool, buildService } from "../lab/objects.ts"
@@ -63,7 +63,7 @@ async function measure(lab: Lab): Promise<Shares> {
 const median = (numbers: readonly number[]): number =>
   [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? Number.NaN
 
-await checkPrerequisites()
+await checkLabPrerequisites()
 for (const liveness of values.liveness === "both" ? [false, true] : [values.liveness === "on"]) {
   const lab = await startLab(
     createLabLayout(values.name, values.nodes),

@@ -9,7 +9,7 @@ import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { startPollingClient } from "../dev-cluster/polling-client.ts"
+import { startHttpPollingClient } from "../dev-cluster/polling-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import { listDeadNodeEvents } from "./false-fences/deaths.ts"
 import { stopProcesses } from "./false-fences/disturbances.ts"
@@ -40,7 +40,7 @@ async function measure(cluster: DevCluster, ip: string, after: number, seconds: 
   await setTimeout(settledMs)
   const node = cluster.layout.nodes.at(-1)?.name ?? ""
   const before = await listDeadNodeEvents(cluster)
-  const client = startPollingClient(cluster.layout.client.namespace, ip)
+  const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
   try {
     const answers = () => client.results.filter(({ answer }) => answer === node)
     await pollUntil(`answers of ${node}`, 30_000, async () => answers().length > 5)

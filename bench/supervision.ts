@@ -4,7 +4,7 @@ import { dispatch, query, type Ref, spawn as spawnNact, start as startNactSystem
 import type { Actor } from "../supervision/actor.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { createActorRef, startSystem, type System } from "../supervision/system.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../supervision/system.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 
 parseBenchOptions({})
@@ -65,8 +65,11 @@ const parent: Actor<number, number, number> = {
   },
 }
 
-async function withTree<T>(children: number, use: (system: System, all: ActorRef<number | "crash">[]) => Promise<T>) {
-  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
+async function withTree<T>(
+  children: number,
+  use: (system: ActorSystem, all: ActorRef<number | "crash">[]) => Promise<T>,
+) {
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   counts.started = 0
   system.spawn({ id: "parent", actor: parent, config: children, mailbox: unlimited })
   await until(() => counts.started === children)
@@ -163,7 +166,7 @@ const player: Actor<undefined, undefined, Ball> = {
 const exchanges = 100_000
 /** The round-trip time in microseconds. */
 const pingPong = async () => {
-  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const a = system.spawn({ id: "a", actor: player, config: undefined })
   const b = system.spawn({ id: "b", actor: player, config: undefined })
   await nextIteration()
@@ -211,7 +214,7 @@ async function latencies(ask: () => Promise<unknown>): Promise<number[]> {
 }
 const quantile = (sorted: readonly number[], share: number) => sorted[Math.floor(sorted.length * share)] ?? Number.NaN
 const ask = (share: number) => async () => {
-  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const ref = system.spawn({ id: "a", actor: answerer, config: undefined })
   const sorted = await latencies(() => system.ask<Request, number>(ref, (replyTo) => ({ replyTo }), 1_000))
   await system.stop()
@@ -230,7 +233,7 @@ const nactAsk = (share: number) => async () => {
 
 /** Measures the delay of a 10 ms timer while all actors are busy, in milliseconds. */
 const lateness = async () => {
-  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
   const busy: Actor<undefined, undefined, "go"> = {
     kind: "busy",
     start: (_config, context) => context.send(context.self, "go") as undefined,

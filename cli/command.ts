@@ -39,7 +39,7 @@ export class TroupeCommand extends Command {
 }
 
 /** Rewrites what kubectl accepts and commander does not: `-o=json`, and flags such as `-n shop` before the command. */
-export function normalizeArguments(args: readonly string[]): string[] {
+export function normalizeKubectlStyleArguments(args: readonly string[]): string[] {
   const words = args.flatMap((word) => /^(-[nolf])=(.*)$/s.exec(word)?.slice(1) ?? word)
   const leading: string[] = []
   for (;;) {

@@ -1,6 +1,6 @@
 import type { Command, Option } from "commander"
 import { type ResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
-import { normalizeArguments } from "./command.ts"
+import { normalizeKubectlStyleArguments } from "./command.ts"
 import type { CompletionNameKind } from "./live-names.ts"
 
 /** The resource types that each command takes as arguments. The first one is the default. */
@@ -61,7 +61,7 @@ interface Line {
 function parseLine(program: Command, words: readonly string[]): Line {
   const line: Line = { command: program, pending: undefined, values: {}, operands: [] }
   // Bash passes the = of --flag=value as a separate word.
-  for (const word of normalizeArguments(words.filter((text) => text !== "=")).flatMap(
+  for (const word of normalizeKubectlStyleArguments(words.filter((text) => text !== "=")).flatMap(
     (text) => /^(--[^=]+)=(.*)$/.exec(text)?.slice(1) ?? text,
   )) {
     if (line.pending !== undefined) {

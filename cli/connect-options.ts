@@ -4,7 +4,7 @@ import { UserError } from "../common/user-error.ts"
 import type { TroupeCommand } from "./command.ts"
 
 /** The names of the options that select a cluster. They cannot be combined with --socket or --address. */
-export const clusterFlags = ["kubeconfig", "context", "lab"]
+export const clusterSelectionFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
 export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
@@ -37,21 +37,23 @@ export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
     })
 
 /** Adds the options that select daemons. */
-export const addDaemonOptions = (command: TroupeCommand): TroupeCommand =>
+export const addDaemonSelectionOptions = (command: TroupeCommand): TroupeCommand =>
   addInstallationOptions(command)
     .option("--node <name>", "Connect only to the speaker on this node")
     .addOption(
       new Option("--socket <path>", "Connect to a daemon's debug socket at this path").conflicts([
-        ...clusterFlags,
+        ...clusterSelectionFlags,
         "address",
       ]),
     )
     .addOption(
-      new Option("--address <host:port>", "Connect to a daemon's health port at this address").conflicts(clusterFlags),
+      new Option("--address <host:port>", "Connect to a daemon's health port at this address").conflicts(
+        clusterSelectionFlags,
+      ),
     )
 
 /** Adds -n, -A and -l. As in kubectl, -A overrides -n. */
-export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
+export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("-n, --namespace <name>", "Namespace of the Services")
     .option("-A, --all-namespaces", "Services in all namespaces")
@@ -64,7 +66,10 @@ export const addServiceOptions = (command: TroupeCommand): TroupeCommand =>
  * Adds hidden -n and -A options to a command that ignores namespaces, as kubectl does for cluster-scoped resources. If -n is
  * not Troupe's namespace, the command warns or fails, depending on `mismatch`.
  */
-export const addClusterScopedOptions = (command: TroupeCommand, mismatch: "warn" | "refuse" = "warn"): TroupeCommand =>
+export const addIgnoredNamespaceOptions = (
+  command: TroupeCommand,
+  mismatch: "warn" | "refuse" = "warn",
+): TroupeCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
     .addOption(new Option("-A, --all-namespaces").hideHelp())

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import { parse } from "yaml"
 import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
 import { listRunningLabs } from "../admin/connect/local-labs.ts"
-import { fetchServices, type ServiceScope, getServiceKey } from "../admin/connect/select-services.ts"
+import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../admin/connect/select-services.ts"
 import type { ResourceType } from "../admin/connect/target.ts"
 import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
 import { listCollection } from "../admin/manifests/cluster.ts"
@@ -17,13 +17,16 @@ export type CompletionNameKind = ResourceType | "namespace" | "context" | "lab"
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
 export async function fetchCompletionNames(
   kind: CompletionNameKind,
-  options: ClusterOptions & ServiceScope,
+  options: ClusterOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
   return names.filter((name) => /^[\w.:/@-]+$/.test(name))
 }
 
-async function readNames(kind: CompletionNameKind, options: ClusterOptions & ServiceScope): Promise<readonly string[]> {
+async function readNames(
+  kind: CompletionNameKind,
+  options: ClusterOptions & ServiceFilterOptions,
+): Promise<readonly string[]> {
   if (kind === "lab") return listRunningLabs()
   if (kind === "context") return listContextNames(options)
   return withCluster(options, async (cluster) => {

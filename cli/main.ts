@@ -3,7 +3,7 @@ import { listCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError, exitOnOutputError, print } from "../common/output.ts"
 import { createTroupeProgram } from "./program.ts"
-import { normalizeArguments, type TroupeCommand } from "./command.ts"
+import { normalizeKubectlStyleArguments, type TroupeCommand } from "./command.ts"
 
 const completionTimeoutMs = 5_000
 
@@ -30,7 +30,7 @@ async function main(args: readonly string[]): Promise<number> {
   program.hook("preAction", (_, action) => {
     running = action as TroupeCommand
   })
-  await program.parseAsync(normalizeArguments(args), { from: "user" })
+  await program.parseAsync(normalizeKubectlStyleArguments(args), { from: "user" })
   return code
 }
 

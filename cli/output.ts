@@ -7,14 +7,14 @@ export const isStructuredOutput = (output: OutputFormat): output is "json" | "ya
   output === "json" || output === "yaml"
 
 /** Prints a value as JSON or YAML, with the same fields in both. */
-export function printStructured(format: "json" | "yaml", value: unknown): void {
+export function printJsonOrYaml(format: "json" | "yaml", value: unknown): void {
   process.stdout.write(
     format === "json" ? `${escapeControlCharacters(JSON.stringify(value, null, 2))}\n` : toYaml(value),
   )
 }
 
 /** Prints one item of a stream: a line of JSON, or a YAML document. */
-export function printStreamItem(format: "json" | "yaml", value: unknown): void {
+export function printJsonOrYamlStreamItem(format: "json" | "yaml", value: unknown): void {
   process.stdout.write(
     format === "json" ? `${escapeControlCharacters(JSON.stringify(value))}\n` : `---\n${toYaml(value)}`,
   )

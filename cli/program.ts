@@ -14,7 +14,7 @@ import { addGetCommand } from "./commands/get-options.ts"
 import { addHistoryCommand } from "./commands/history-options.ts"
 import { addLabCommand } from "./commands/lab-options.ts"
 import { addPlanningCommands } from "./commands/planning-options.ts"
-import { addProgramCommands } from "./commands/program-options.ts"
+import { addVersionAndCompletionCommands } from "./commands/program-options.ts"
 import { addStatusCommands } from "./commands/status-options.ts"
 import { addTopCommand } from "./commands/top-options.ts"
 
@@ -46,7 +46,7 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
   program.command("speaker").description("Run the speaker, which announces addresses")
   addFrrMetricsCommand(program, exit)
   program.commandsGroup("Other commands:")
-  addProgramCommands(program, exit)
+  addVersionAndCompletionCommands(program, exit)
   program.helpCommand("help [command]", "Show the help of a command")
   return program
 }

@@ -1,5 +1,5 @@
 import { type Ip, parseIp } from "../protocols/ip.ts"
-import { encryptionOverheadBytes, deriveMetallbKeys } from "../protocols/memberlist/encryption.ts"
+import { encryptionOverheadBytes, deriveMetallbGossipKeys } from "../protocols/memberlist/encryption.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import { type SwimProfileName, type SwimSettings, resolveSwimSettings } from "./swim/settings.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
@@ -62,7 +62,7 @@ export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossip
     return err(`gossip: advertise.address is required, because other nodes cannot connect to ${address}`)
 
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
-  const keys = secret && secret.length > 0 ? deriveMetallbKeys(secret) : []
+  const keys = secret && secret.length > 0 ? deriveMetallbGossipKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
   if (label.length > 255) return err(`gossip: label has ${label.length} bytes; the maximum is 255`)
 
@@ -96,7 +96,7 @@ function validateSettings(settings: SwimSettings): string | undefined {
 }
 
 /** Parses `192.0.2.1`, `192.0.2.1:7946`, `2001:db8::1` or `[2001:db8::1]:7946`. Returns undefined for other text. */
-export function parsePeer(text: string, defaultPort: number): GossipEndpoint | undefined {
+export function parseGossipEndpoint(text: string, defaultPort: number): GossipEndpoint | undefined {
   const bare = parseIp(text)
   if (bare) return { address: bare, port: defaultPort }
   const parts = /^(?:\[(?<six>[^\]]+)\]|(?<four>[\d.]+)):(?<port>\d{1,5})$/.exec(text)?.groups

@@ -1,10 +1,15 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { decodePacket, encodePacket, type PacketSecurity } from "../protocols/memberlist/packet.ts"
-import { deriveMetallbKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
+import { decodeGossipPacket, encodeGossipPacket, type GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
+import { deriveMetallbGossipKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
-import { type GossipConfig, parsePeer, type ResolvedGossipConfig, resolveGossipConfig } from "./gossip-config.ts"
+import {
+  type GossipConfig,
+  parseGossipEndpoint,
+  type ResolvedGossipConfig,
+  resolveGossipConfig,
+} from "./gossip-config.ts"
 import {
   formatNodeAddress,
   type SwimEffect,
@@ -16,7 +21,7 @@ import {
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
 import { KnownMemberAddresses } from "./known-ring.ts"
-import type { GossipCommand, GossipCounters, GossipKeys, Members, VerifyRequest } from "./messages.ts"
+import type { GossipCommand, GossipCounters, GossipKeys, GossipMemberList, MemberCheckRequest } from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
 import { PeerEncryptionKeys } from "./peer-keys.ts"
@@ -32,12 +37,12 @@ type Internal =
   | { readonly kind: "listener-failed"; readonly error: NetworkError }
   | { readonly kind: "publish-members" }
 
-export type GossipMessage = GossipCommand | Internal
+export type GossipActorMessage = GossipCommand | Internal
 
 interface GossipState {
   readonly config: ResolvedGossipConfig
   /** The encryption settings, shared with `streams`. The keys are replaced in place during a rotation. */
-  readonly security: Omit<PacketSecurity, "keys"> & { keys: readonly Uint8Array[] }
+  readonly security: Omit<GossipDecryptionOptions, "keys"> & { keys: readonly Uint8Array[] }
   readonly machine: SwimState
   /** Whether incoming gossip traffic is handled. With `isSilentUntilPeers`, it is ignored until the first `peers` message. */
   readonly inbound: { isOpen: boolean }
@@ -51,18 +56,18 @@ interface GossipState {
   readonly datagrams: { received: number; read: number }
   readonly secrets: readonly Uint8Array[]
   readonly keySubscriber: ActorRef<GossipKeys> | undefined
-  readonly subscriber: ActorRef<Members> | undefined
+  readonly subscriber: ActorRef<GossipMemberList> | undefined
   /** When the member list was last published. */
   readonly publishedMs: number
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** The pending requests to check whether a member responds, by ID. */
-  readonly verifying: ReadonlyMap<string, VerifyRequest>
+  readonly verifying: ReadonlyMap<string, MemberCheckRequest>
   readonly lastVerifyId: number
   readonly packetsReceived: number
   readonly packetsSent: number
 }
 
-type Gossip = Context<GossipMessage>
+type Gossip = Context<GossipActorMessage>
 
 /** Maximum number of queued datagrams. Even thousands of members send only a few dozen per second. */
 const maxQueuedDatagrams = 256
@@ -71,7 +76,7 @@ const maxQueuedDatagrams = 256
  * The gossip actor, which connects the SWIM state machine to sockets and timers. A `peers` message lists the nodes to join.
  * After a restart, it learns its previous incarnation number from the first push/pull (full state exchange), and exceeds it.
  */
-export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
+export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> = {
   kind: "gossip",
 
   async start(options, context) {
@@ -112,8 +117,8 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipMessage> = {
       case "node-meta":
         return advance(state, { kind: "meta", meta: encodeNodeMeta(message.nodeMeta) }, context)
       case "keyring": {
-        const active = message.keyring.active.flatMap(deriveMetallbKeys)
-        state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbKeys)]
+        const active = message.keyring.active.flatMap(deriveMetallbGossipKeys)
+        state.security.keys = [...active, ...message.keyring.retired.flatMap(deriveMetallbGossipKeys)]
         state.peerKeys.replace(active)
         return publishKeys({ ...state, secrets: [...message.keyring.active, ...message.keyring.retired] }, context)
       }
@@ -228,7 +233,7 @@ function publishKeys(state: GossipState, context: Gossip): GossipState {
   return state
 }
 
-function verify(state: GossipState, request: VerifyRequest, context: Gossip): GossipState {
+function verify(state: GossipState, request: MemberCheckRequest, context: Gossip): GossipState {
   const lastVerifyId = state.lastVerifyId + 1
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
@@ -241,7 +246,7 @@ const isUnspecified = (address: string): boolean => address === "0.0.0.0" || add
 
 function onPacket(state: GossipState, bytes: Uint8Array, from: GossipEndpoint, context: Gossip): GossipState {
   const next = { ...state, packetsReceived: state.packetsReceived + 1 }
-  const decoded = decodePacket(bytes, {
+  const decoded = decodeGossipPacket(bytes, {
     ...state.security,
     onKeyMatched: (key) => state.peerKeys.record(from.address, key),
   })
@@ -275,7 +280,7 @@ function perform(state: GossipState, effect: SwimEffect, context: Gossip): Gossi
         shouldCompress: config.settings.enableCompression,
         hasChecksum: effect.hasChecksum,
       }
-      state.udp.send(encodePacket(effect.payload, { ...options, encryption }), effect.to)
+      state.udp.send(encodeGossipPacket(effect.payload, { ...options, encryption }), effect.to)
       return { ...state, packetsSent: state.packetsSent + 1 }
     }
     case "open":
@@ -363,7 +368,7 @@ function buildEncryptionParameters(
 function parsePeers(state: GossipState, addresses: readonly string[], context: Gossip): GossipEndpoint[] {
   const peers = new Map<string, GossipEndpoint>()
   for (const text of addresses) {
-    const peer = parsePeer(text, state.machine.advertise.port)
+    const peer = parseGossipEndpoint(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
     // Do not report an empty string, which stands for a speaker Pod that has no IP address yet.
     else if (text !== "") recordError(state, "bad-peer", `"${text}" is not an address`, context)

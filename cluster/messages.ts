@@ -7,7 +7,7 @@ export type GossipCommand =
   /** The nodes to join, as `192.0.2.1` or `192.0.2.1:7946`. Joins are retried until they are members. */
   | { readonly kind: "peers"; readonly addresses: readonly string[] }
   /** Requests the member list, now and after each change. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Members> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<GossipMemberList> }
   /** Broadcasts a leave message, so that other members do not suspect this node. Replies when it is sent, or after a second. */
   | { readonly kind: "leave"; readonly replyTo: ActorRef<{ readonly kind: "left" }> }
   /** Replaces this node's metadata. */
@@ -15,17 +15,17 @@ export type GossipCommand =
   /** Starts a push/pull (full state exchange) with the member now. Ignored if the member is unknown. */
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
-  | { readonly kind: "keyring"; readonly keyring: Keyring }
-  | VerifyRequest
-  | SubscribeKeys
+  | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
+  | MemberCheckRequest
+  | GossipKeySubscription
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
 /** Asks the gossip actor to send its secrets, now and after each change. Replaces the previous subscriber. */
-export interface SubscribeKeys {
+export interface GossipKeySubscription {
   readonly kind: "subscribe-keys"
   readonly subscriber: ActorRef<GossipKeys>
 }
-/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `SubscribeKeys`. */
+/** The gossip secrets that the gossip actor sends to its subscriber, in reply to `GossipKeySubscription`. */
 export interface GossipKeys {
   readonly kind: "keys"
   /** The raw secrets that gossip accepts. Empty if gossip is not encrypted. */
@@ -33,16 +33,16 @@ export interface GossipKeys {
 }
 
 /** Pings a member directly and indirectly. The result does not affect membership. */
-export interface VerifyRequest {
+export interface MemberCheckRequest {
   readonly kind: "verify"
   readonly name: string
   /** The address to ping if the member is no longer in the gossip member list. */
   readonly at?: { readonly address: Ip; readonly port: number }
   readonly timeoutMs: number
-  readonly replyTo: ActorRef<VerifyResult>
+  readonly replyTo: ActorRef<MemberCheckResult>
 }
-/** The reply to a `VerifyRequest`. */
-export interface VerifyResult {
+/** The reply to a `MemberCheckRequest`. */
+export interface MemberCheckResult {
   readonly kind: "verified"
   readonly name: string
   /** The outcome is `unknown` if the member has no known address, or if too many verifications are pending. */
@@ -50,7 +50,7 @@ export interface VerifyResult {
 }
 
 /** The gossip secrets during a rotation, byte for byte as in the Secret. Messages with any of them are accepted. */
-export interface Keyring {
+export interface GossipKeyring {
   /**
    * The secrets that may encrypt outgoing messages. The first is the default. Another is used only for a peer that uses it
    * itself.
@@ -74,13 +74,13 @@ export interface GossipCounters {
 }
 
 /** The complete member list, including this node. */
-export interface Members {
+export interface GossipMemberList {
   readonly kind: "members"
-  readonly members: readonly Member[]
+  readonly members: readonly GossipMember[]
 }
 
 /** A member of the gossip cluster. */
-export interface Member {
+export interface GossipMember {
   readonly name: string
   readonly address: string
   readonly port: number

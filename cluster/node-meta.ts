@@ -11,7 +11,7 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
  * - `subnets`: one byte (1 if the list is complete). Then, for each subnet, a two-byte interface tag, the prefix length (plus 64
  * for IPv6) and the significant bytes of the prefix.
  * - `downLinks`: the number of interfaces, a two-byte tag for each, then subnets as above.
- * - `claims`: see `encodeClaims`.
+ * - `claims`: see `encodeStickyAddressClaims`.
  */
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
@@ -28,7 +28,7 @@ const ipv6From = 64
 type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /** Encodes the optional sections of node metadata, with as many subnets and sticky address claims as fit into `budgetBytes`. */
-export function encodeMetaSections(
+export function encodeNodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
 ): readonly number[] {
@@ -56,12 +56,12 @@ export function encodeMetaSections(
     if (!subnets.complete) content[0] = 0
     add(types.subnets, content)
   }
-  if (claims !== undefined) add(types.claims, encodeClaims(claims, budgetBytes - bytes.length - headBytes))
+  if (claims !== undefined) add(types.claims, encodeStickyAddressClaims(claims, budgetBytes - bytes.length - headBytes))
   return bytes
 }
 
 /** Decodes the sections of node metadata. Returns undefined if the data is truncated or a known section is invalid. */
-export function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
+export function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -80,7 +80,7 @@ export function decodeMetaSections(bytes: Uint8Array): Sections | undefined {
       if (downLinks === undefined) return undefined
       sections = { ...sections, downLinks }
     } else if (bytes[at] === types.claims) {
-      const claims = decodeClaims(content)
+      const claims = decodeStickyAddressClaims(content)
       if (claims === undefined) return undefined
       sections = { ...sections, claims }
     }
@@ -140,7 +140,10 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes sticky address claims in order, as many as fit into `budgetBytes`. */
-export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: number): readonly number[] {
+export function encodeStickyAddressClaims(
+  claims: readonly StickyAddressClaim[],
+  budgetBytes: number,
+): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -159,8 +162,8 @@ export function encodeClaims(claims: readonly NodeMetaClaim[], budgetBytes: numb
 }
 
 /** Decodes the `claims` section. Returns undefined if the data is truncated. */
-export function decodeClaims(bytes: Uint8Array): readonly NodeMetaClaim[] | undefined {
-  const claims: NodeMetaClaim[] = []
+export function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
+  const claims: StickyAddressClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
     if (at + claimsHeadBytes > bytes.length) return undefined
@@ -185,7 +188,7 @@ export interface NodeMeta {
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
   /** The addresses that this node holds under the `sticky` election policy. If absent, the node's previous list still applies. */
-  readonly claims?: readonly NodeMetaClaim[]
+  readonly claims?: readonly StickyAddressClaim[]
   /** True if the node is drained: it hands over its addresses and takes none over. */
   readonly drained?: true
   /** True if the node does not take part in layer 2 failure detection. */
@@ -215,7 +218,7 @@ export interface NodeMetaSubnet {
   readonly prefix: string
 }
 /** A node's claim to keep announcing an address under the `sticky` election policy. */
-export interface NodeMetaClaim {
+export interface StickyAddressClaim {
   /** The hash of the claimed address, from `hashAddress`. */
   readonly address: number
   /**
@@ -226,9 +229,9 @@ export interface NodeMetaClaim {
 }
 
 /** The first metadata version whose speakers support election policies. */
-export const minPoliciesMetaVersion = 2
+export const minNodeMetaVersionForPolicies = 2
 /** The first metadata version whose speakers support drains. */
-export const minDrainMetaVersion = 2
+export const minNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */
 export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
@@ -246,7 +249,7 @@ export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
     return bytes === undefined ? [] : [bytes]
   })
   const head = [...prefix, version, ...(version === 1 ? [] : [macs.length]), ...macs.flatMap((mac) => [...mac])]
-  return Uint8Array.from(version === 1 ? head : [...head, ...encodeMetaSections(meta, maxBytes - head.length)])
+  return Uint8Array.from(version === 1 ? head : [...head, ...encodeNodeMetaSections(meta, maxBytes - head.length)])
 }
 
 /** Decodes node metadata, skipping unknown sections. Returns undefined for foreign or truncated data. Never throws. */
@@ -261,7 +264,7 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
   const macs: string[] = []
   for (let at = from; at < to; at += 6) macs.push(formatMac(meta.subarray(at, at + 6)))
   if (version === 1) return { version, macs }
-  const sections = decodeMetaSections(meta.subarray(to))
+  const sections = decodeNodeMetaSections(meta.subarray(to))
   return sections && { version, macs, ...sections }
 }
 

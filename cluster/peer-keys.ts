@@ -1,4 +1,4 @@
-import { maxRingSize } from "../protocols/memberlist/numbers.ts"
+import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
 
 /**
  * Tracks the encryption key of each peer address. MetalLB's versions derive different keys from one Secret, so this
@@ -36,7 +36,7 @@ export class PeerEncryptionKeys {
     // uses it. A key from another secret never becomes the default, because some nodes may not have that secret yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
-    if (this.#byAddress.size >= maxRingSize) this.#byAddress.clear()
+    if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()
     this.#byAddress.set(address, key)
   }
 

@@ -1,7 +1,7 @@
 import type {
   Endpoint,
-  ListenHandlers,
-  Network,
+  TcpListenerHandlers,
+  SocketApi,
   TcpListener,
   UdpHandlers,
   BoundUdpSocket,
@@ -20,10 +20,10 @@ export interface GossipSockets {
  * @throws {Error} if either cannot be bound.
  */
 export async function openGossipSockets(
-  network: Network,
+  network: SocketApi,
   bind: Endpoint,
   onUdp: UdpHandlers,
-  onTcp: ListenHandlers,
+  onTcp: TcpListenerHandlers,
 ): Promise<GossipSockets> {
   for (let attempt = 1; ; attempt++) {
     const udp = await network.openUdp(bind, onUdp)

@@ -2,7 +2,7 @@
  * Limits for all inbound gossip TCP connections together. At a limit, an old connection is closed, so that idle connections
  * cannot lock members out.
  */
-export const inboundStreamLimits = {
+export const inboundGossipStreamLimits = {
   /** Maximum number of concurrent streams, as in memberlist. */
   streams: 128,
   /** Maximum number of streams per source address. A node needs one or two; the rest allows for NAT. */
@@ -11,7 +11,7 @@ export const inboundStreamLimits = {
   bytes: 32 << 20,
 } as const
 
-export interface StreamUsage {
+export interface GossipStreamUsage {
   readonly address: string
   readonly heldBytes: number
 }
@@ -20,7 +20,7 @@ export interface StreamUsage {
  * Selects the inbound gossip connection to close at a limit: the oldest connection of the source address with the highest
  * usage. Addresses that are not members go first. `streams` must be in arrival order.
  */
-export function selectEviction<G extends StreamUsage>(
+export function selectStreamToEvict<G extends GossipStreamUsage>(
   streams: readonly G[],
   weigh: (stream: G) => number,
   isKnown: (address: string) => boolean,

@@ -1,24 +1,24 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { maxRingSize, computeStreamLimits } from "../protocols/memberlist/numbers.ts"
+import { maxGossipMembers, computeGossipStreamLimits } from "../protocols/memberlist/numbers.ts"
 import type { EncryptionParameters } from "../protocols/memberlist/encryption.ts"
-import type { PushPull, StreamMessage } from "../protocols/memberlist/message.ts"
-import type { PacketSecurity } from "../protocols/memberlist/packet.ts"
+import type { GossipPushPullMessage, GossipTcpMessage } from "../protocols/memberlist/message.ts"
+import type { GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
 import {
-  formatErrorReply,
-  encodeAndCompressStream,
-  StreamDecoder,
-  type StreamDirection,
-  encryptAndLabelStream,
+  formatGossipErrorReply,
+  encodeAndCompressGossipStream,
+  GossipStreamDecoder,
+  type GossipStreamDirection,
+  encryptAndLabelGossipStream,
 } from "../protocols/memberlist/stream.ts"
-import type { Network, TcpConnection, TcpHandlers, TcpTarget } from "../supervision/environment.ts"
-import { type StreamUsage, inboundStreamLimits, selectEviction } from "./stream-eviction.ts"
+import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from "../supervision/environment.ts"
+import { type GossipStreamUsage, inboundGossipStreamLimits, selectStreamToEvict } from "./stream-eviction.ts"
 import type { KnownMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
 import type { PeerEncryptionKeys } from "./peer-keys.ts"
 
-export interface StreamsOptions {
-  readonly network: Network
-  readonly security: PacketSecurity
+export interface GossipStreamOptions {
+  readonly network: SocketApi
+  readonly security: GossipDecryptionOptions
   readonly shouldCompress: boolean
   /** The source address of streams that this node opens. */
   readonly sourceAddress: string | undefined
@@ -27,15 +27,15 @@ export interface StreamsOptions {
   readonly createEncryption: (key: Uint8Array | undefined) => EncryptionParameters | undefined
   readonly inboundTimeoutMs: number
   readonly ring: KnownMemberAddresses
-  readonly on: StreamsHandlers
+  readonly on: GossipStreamHandlers
 }
 
-export interface StreamsHandlers {
-  request(exchange: string, message: StreamMessage): void
+export interface GossipStreamHandlers {
+  request(exchange: string, message: GossipTcpMessage): void
   /**
    * Called with the reply on an outbound stream. Each `open` is followed by exactly one call of `reply` or `noReply`.
    */
-  reply(exchange: string, message: StreamMessage): void
+  reply(exchange: string, message: GossipTcpMessage): void
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
   /** Asks the owner to call `expire(exchange)` after `afterMs`, unless `settled(exchange)` is called first. */
@@ -51,7 +51,7 @@ interface Stream {
   hasReceived: boolean
 }
 
-interface InboundStream extends Stream, StreamUsage {
+interface InboundStream extends Stream, GossipStreamUsage {
   readonly exchange: string
   heldBytes: number
   /** The number of unexpected bytes that arrived after the request was complete or was rejected. */
@@ -60,24 +60,24 @@ interface InboundStream extends Stream, StreamUsage {
 /** An inbound gossip connection is destroyed if more than this many unexpected bytes follow its request. */
 const maxExcessBytes = 256 << 10
 
-const isSameTable = (a: PushPull, b: PushPull): boolean =>
+const isSameTable = (a: GossipPushPullMessage, b: GossipPushPullMessage): boolean =>
   a.join === b.join && a.nodes.length === b.nodes.length && a.nodes.every((node, i) => node === b.nodes[i])
 
 /** Manages gossip's TCP streams. Each has one request, at most one reply, and a deadline. */
 export class GossipStreams {
-  readonly #options: StreamsOptions
+  readonly #options: GossipStreamOptions
   readonly #streams = new Map<string, Stream>()
   /** The inbound streams, in arrival order. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
   /** The last push/pull message (the full member list) that this node sent, with its cached encoding. */
-  #table: { readonly message: PushPull; readonly packed: Uint8Array } | undefined
+  #table: { readonly message: GossipPushPullMessage; readonly packed: Uint8Array } | undefined
   /** True after `closeAll`. No more messages are delivered then. */
   #isClosed = false
   accepted = 0
   opened = 0
 
-  constructor(options: StreamsOptions) {
+  constructor(options: GossipStreamOptions) {
     this.#options = options
   }
 
@@ -88,7 +88,7 @@ export class GossipStreams {
     const exchange = `in/${++this.accepted}`
     const counts = { heldBytes: 0, excessBytes: 0 }
     const stream: InboundStream = { exchange, address, connection, isInbound: true, hasReceived: false, ...counts }
-    const decoder = new StreamDecoder(this.#getSecurity(address), "request", computeStreamLimits(ring.size))
+    const decoder = new GossipStreamDecoder(this.#getSecurity(address), "request", computeGossipStreamLimits(ring.size))
     this.#inbound.set(exchange, stream)
     this.#add(exchange, stream, inboundTimeoutMs)
     return {
@@ -107,7 +107,7 @@ export class GossipStreams {
         stream.hasReceived = true
         if (result.ok) return on.request(exchange, result.value)
         on.onError(`stream-${result.error.kind}`, `from ${address}`)
-        const errorText = formatErrorReply(result.error)
+        const errorText = formatGossipErrorReply(result.error)
         if (errorText === undefined) connection.end()
         else this.answer(exchange, { kind: "error", error: errorText })
       },
@@ -118,9 +118,9 @@ export class GossipStreams {
   #enforceLimits(address: string): void {
     const inbound = [...this.#inbound.values()]
     const fromSameAddress = inbound.filter((stream) => stream.address === address)
-    if (fromSameAddress.length >= inboundStreamLimits.streamsPerAddress)
+    if (fromSameAddress.length >= inboundGossipStreamLimits.streamsPerAddress)
       this.#evict(fromSameAddress[0], "streams-of-one-address")
-    else if (inbound.length >= inboundStreamLimits.streams)
+    else if (inbound.length >= inboundGossipStreamLimits.streams)
       this.#evict(
         this.#selectEviction(() => 1),
         "too-many-streams",
@@ -130,15 +130,15 @@ export class GossipStreams {
   #hold(stream: InboundStream, bytes: number): void {
     this.#heldBytes += bytes - stream.heldBytes
     stream.heldBytes = bytes
-    while (this.#heldBytes > inboundStreamLimits.bytes) {
+    while (this.#heldBytes > inboundGossipStreamLimits.bytes) {
       const largest = this.#selectEviction(({ heldBytes }) => heldBytes)
       if (largest === undefined) return
       this.#evict(largest, "streams-too-large")
     }
   }
 
-  #selectEviction(weigh: (stream: StreamUsage) => number): InboundStream | undefined {
-    return selectEviction([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
+  #selectEviction(weigh: (stream: GossipStreamUsage) => number): InboundStream | undefined {
+    return selectStreamToEvict([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
   }
 
   #evict(stream: InboundStream | undefined, reason: string): void {
@@ -149,7 +149,7 @@ export class GossipStreams {
     this.#remove(stream.exchange)
   }
 
-  open(exchange: string, to: GossipEndpoint, message: StreamMessage, timeoutMs: number): void {
+  open(exchange: string, to: GossipEndpoint, message: GossipTcpMessage, timeoutMs: number): void {
     const { on, network, peerKeys, sourceAddress } = this.#options
     this.opened++
     const stream: Stream = { connection: undefined, isInbound: false, hasReceived: false }
@@ -162,10 +162,14 @@ export class GossipStreams {
       // connection is destroyed at its deadline.
       stream.connection?.end()
     }
-    const target = omitUndefined<TcpTarget>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
+    const target = omitUndefined<TcpConnectOptions>({ ...to, timeoutMs: Math.max(1, timeoutMs), sourceAddress })
     const connect = (attempt: 1 | 2): TcpConnection => {
       // Accept a reply of the maximum size. That is safe because this node opened the connection.
-      const decoder = new StreamDecoder(this.#getSecurity(to.address), "reply", computeStreamLimits(maxRingSize))
+      const decoder = new GossipStreamDecoder(
+        this.#getSecurity(to.address),
+        "reply",
+        computeGossipStreamLimits(maxGossipMembers),
+      )
       const key = peerKeys.getKey(to.address)
       let isReplaced = false
       return network.connectTcp(target, {
@@ -193,12 +197,12 @@ export class GossipStreams {
     stream.connection = connect(1)
   }
 
-  #getSecurity(address: string): PacketSecurity {
+  #getSecurity(address: string): GossipDecryptionOptions {
     const { security, peerKeys } = this.#options
     return { ...security, onKeyMatched: (key) => peerKeys.record(address, key) }
   }
 
-  answer(exchange: string, message: StreamMessage): void {
+  answer(exchange: string, message: GossipTcpMessage): void {
     const connection = this.#streams.get(exchange)?.connection
     if (connection === undefined) return
     const bytes = this.#encode(message, "reply", connection.remote.address)
@@ -228,9 +232,9 @@ export class GossipStreams {
     for (const { connection } of this.#streams.values()) connection?.destroy()
   }
 
-  #encode(message: StreamMessage, direction: StreamDirection, to: string): Uint8Array {
+  #encode(message: GossipTcpMessage, direction: GossipStreamDirection, to: string): Uint8Array {
     const { security, createEncryption, peerKeys } = this.#options
-    return encryptAndLabelStream(this.#pack(message), {
+    return encryptAndLabelGossipStream(this.#pack(message), {
       direction,
       label: security.label,
       encryption: createEncryption(peerKeys.getKey(to)),
@@ -241,11 +245,11 @@ export class GossipStreams {
    * Encodes a message, and caches the encoded member list. Encoding 5000 nodes takes 50 ms, which replayed requests could
    * exploit.
    */
-  #pack(message: StreamMessage): Uint8Array {
+  #pack(message: GossipTcpMessage): Uint8Array {
     const { shouldCompress } = this.#options
-    if (message.kind !== "push-pull") return encodeAndCompressStream(message, shouldCompress)
+    if (message.kind !== "push-pull") return encodeAndCompressGossipStream(message, shouldCompress)
     if (this.#table === undefined || !isSameTable(this.#table.message, message))
-      this.#table = { message, packed: encodeAndCompressStream(message, shouldCompress) }
+      this.#table = { message, packed: encodeAndCompressGossipStream(message, shouldCompress) }
     return this.#table.packed
   }
 

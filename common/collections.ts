@@ -5,7 +5,7 @@ export function setOrDelete<Key, Value>(map: Map<Key, Value>, key: Key, value: V
 }
 
 /** Stores an entry as the most recent one, and evicts the oldest if the map then exceeds `maxSize`. */
-export function setMostRecent<Value>(map: Map<string, Value>, key: string, value: Value, maxSize: number): void {
+export function setLruEntry<Value>(map: Map<string, Value>, key: string, value: Value, maxSize: number): void {
   map.delete(key)
   map.set(key, value)
   const [oldest] = map.keys()
@@ -13,7 +13,7 @@ export function setMostRecent<Value>(map: Map<string, Value>, key: string, value
 }
 
 /** Empties a set and returns its former elements. */
-export function takeSetValues<Value>(set: Set<Value>): readonly Value[] {
+export function drainSet<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()
   return values
@@ -31,7 +31,7 @@ export function lowerBound(sorted: readonly string[], value: string): number {
 }
 
 /** A secondary index: finds the names of the objects that have a key, such as the Services that have an address. */
-export class NameIndex<Key> {
+export class NamesByKeyIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
   /** Returns the sorted names of the objects that have this key. */

@@ -15,7 +15,7 @@ const reconcileBounds: readonly number[] = [
 ]
 
 /** The result of a reconcile, as controller-runtime labels it. `error` and `requeue_after` are retried. */
-export type WorkResult = "success" | "error" | "requeue_after"
+export type ReconcileOutcomeLabel = "success" | "error" | "requeue_after"
 
 /** The metrics of one work queue, as client-go and controller-runtime define them. */
 export interface WorkQueueCounts {
@@ -23,7 +23,7 @@ export interface WorkQueueCounts {
   readonly depth: number
   readonly active: number
   readonly adds: number
-  readonly results: Readonly<Record<WorkResult, number>>
+  readonly results: Readonly<Record<ReconcileOutcomeLabel, number>>
   readonly queueSeconds: Histogram
   readonly workSeconds: Histogram
   /** The durations of reconciles, in the buckets of `controller_runtime_reconcile_time_seconds`. */
@@ -39,7 +39,7 @@ export interface WorkQueueMeter {
   add(key: string): void
   /** Records the start of a reconcile. A key that was not queued counts as queued now. */
   begin(key: string): void
-  end(key: string, result: WorkResult): void
+  end(key: string, result: ReconcileOutcomeLabel): void
   /** Forgets a queued or running key. Omit `key` to forget all. */
   drop(key?: string): void
   read(): WorkQueueCounts
@@ -49,7 +49,7 @@ export interface WorkQueueMeter {
 export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
   const waiting = new Map<string, number>()
   const running = new Map<string, number>()
-  const results: Record<WorkResult, number> = { success: 0, error: 0, requeue_after: 0 }
+  const results: Record<ReconcileOutcomeLabel, number> = { success: 0, error: 0, requeue_after: 0 }
   const queue = createHistogram(queueBounds)
   const work = createHistogram(queueBounds)
   const reconcile = createHistogram(reconcileBounds)

@@ -8,7 +8,7 @@ import type { ConfigMapData } from "./config-map-store.ts"
  *     result-N:  ID free|off-link|failed|MAC    written by the speaker of the Nth node, counted from 0
  *     conflicts: ADDRESS=MAC…                   written by the controller, for `explain`, `plan` and `diagnose`
  */
-export const probeConfigMap = "troupe-address-probes"
+export const addressProbeConfigMapName = "troupe-address-probes"
 
 /** Asks the speakers on `nodes` whether a host already uses `address`. */
 export interface AddressProbeRequest {
@@ -31,7 +31,7 @@ const isMac = (text: string): boolean => /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/.test(t
  * Encodes the ConfigMap entries that the controller writes. `conflicts` maps each address to the MAC that answered a probe
  * for it.
  */
-export const encodeProbeRequest = (
+export const encodeAddressProbeRequest = (
   request: AddressProbeRequest | undefined,
   conflicts: ReadonlyMap<Ip, string>,
 ): ConfigMapData => ({
@@ -40,14 +40,14 @@ export const encodeProbeRequest = (
 })
 
 /** Decodes the controller's probe request. Returns undefined if there is no valid one. */
-export function decodeProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
+export function decodeAddressProbeRequest(data: ConfigMapData): AddressProbeRequest | undefined {
   const [id = "", text = "", ...nodes] = (data["request"] ?? "").split(" ")
   const address = parseIp(text)
   return address && { id, address, nodes }
 }
 
 /** Returns the MAC for each address that recently answered a probe. Skips invalid entries. */
-export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
+export function decodeAddressProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
   const conflicts = new Map<Ip, string>()
   for (const pair of (data["conflicts"] ?? "").split(" ")) {
     const [text = "", mac = ""] = pair.split("=")
@@ -60,7 +60,7 @@ export function decodeProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, strin
 const getResultKey = ({ nodes }: AddressProbeRequest, node: string): string => `result-${nodes.indexOf(node)}`
 
 /** Encodes the ConfigMap entry with the probe result of `node`. */
-export const encodeProbeResult = (
+export const encodeAddressProbeResult = (
   request: AddressProbeRequest,
   node: string,
   result: AddressProbeResult,
@@ -69,7 +69,7 @@ export const encodeProbeResult = (
 })
 
 /** Decodes the probe result of `node`. Returns undefined if it has not written a valid one for this request. */
-export function decodeProbeResult(
+export function decodeAddressProbeResult(
   data: ConfigMapData,
   request: AddressProbeRequest,
   node: string,

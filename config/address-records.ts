@@ -3,13 +3,13 @@ import { type Ip, parseIp } from "../protocols/ip.ts"
 import type { ServiceKey } from "./facts.ts"
 
 /** The ConfigMap that stores address records. Its keys are `retention` (a duration) and `assignments` (the records). */
-export const retentionConfigMap = "troupe-address-retention"
+export const addressRetentionConfigMapName = "troupe-address-retention"
 
 /** Size limit of the formatted records. A ConfigMap holds at most 1 MiB. */
-export const maxRecordBytes = 900_000
+export const maxRetentionRecordsBytes = 900_000
 
 /** The addresses that a Service has, or had last. */
-export interface AddressRecord {
+export interface AddressRetentionRecord {
   /**
    * The Service's addresses, in order of preference. A family has more than one only shortly after a pool's deletion.
    */
@@ -19,21 +19,27 @@ export interface AddressRecord {
 }
 
 /** Address records by the Service's `namespace/name`. */
-export type AddressRecords = ReadonlyMap<ServiceKey, AddressRecord>
+export type AddressRetentionRecords = ReadonlyMap<ServiceKey, AddressRetentionRecord>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
-export const formatAddressRecord = (key: ServiceKey, { addresses, releasedAtMs }: AddressRecord): string =>
+export const formatAddressRetentionRecord = (
+  key: ServiceKey,
+  { addresses, releasedAtMs }: AddressRetentionRecord,
+): string =>
   `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
 
 /** Formats records, one per line, sorted by Service. */
-export const formatAddressRecords = (records: AddressRecords): string =>
-  Array.from(records, ([key, record]) => formatAddressRecord(key, record))
+export const formatAddressRetentionRecords = (records: AddressRetentionRecords): string =>
+  Array.from(records, ([key, record]) => formatAddressRetentionRecord(key, record))
     .sort()
     .join("")
 
-/** Parses the output of `formatAddressRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
-export function parseAddressRecords(text: string): { records: AddressRecords; invalidLines: readonly number[] } {
-  const records = new Map<ServiceKey, AddressRecord>()
+/** Parses the output of `formatAddressRetentionRecords`, skipping blank lines and `#` comments. Line numbers start at 1. Never throws. */
+export function parseAddressRetentionRecords(text: string): {
+  records: AddressRetentionRecords
+  invalidLines: readonly number[]
+} {
+  const records = new Map<ServiceKey, AddressRetentionRecord>()
   const invalidLines: number[] = []
   for (const [index, line] of text.split("\n").entries()) {
     const [key = "", list = "", time, ...extra] = line.trim().split(/\s+/)

@@ -1,6 +1,6 @@
 import type { LabelSelector, NodeFacts } from "./facts.ts"
-import type { AddError } from "./validation-error.ts"
-import { quoteGoString, formatSelector } from "./go-text.ts"
+import type { ValidationErrorCallback } from "./validation-error.ts"
+import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import {
   canonicalizeSelector,
@@ -20,13 +20,18 @@ export interface AdvertisementSelectors {
 }
 
 /** Adds MetalLB's error for the first duplicate in `texts`. `label` names the list in the message. */
-export function checkDuplicates(field: string, label: string, texts: readonly string[], addError: AddError): void {
+export function checkDuplicateListEntries(
+  field: string,
+  label: string,
+  texts: readonly string[],
+  addError: ValidationErrorCallback,
+): void {
   const duplicate = findDuplicate(texts)
   if (duplicate !== undefined) addError(field, `duplicate definition of ${label} ${quoteGoString(duplicate)}`)
 }
 
 /** Adds an error for each of the three selector lists that contains a duplicate. */
-export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: AddError): void {
+export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: ValidationErrorCallback): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
     const duplicate = findDuplicateSelector(spec[field] ?? [], field)
     if (duplicate !== undefined) addError(field, duplicate)
@@ -34,11 +39,11 @@ export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: 
 }
 
 /** Returns the names of the nodes that may announce. Without selectors, returns all. */
-export function selectNodes(
+export function selectAdvertisementNodes(
   name: string,
   spec: AdvertisementSelectors,
   nodes: readonly NodeFacts[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): Set<string> {
   const selectors = spec.nodeSelectors ?? []
   for (const selector of selectors) {
@@ -52,13 +57,13 @@ export function selectNodes(
 export function checkServiceSelectors(
   name: string,
   spec: AdvertisementSelectors,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): readonly LabelSelector[] {
   const selectors = spec.serviceSelectors ?? []
   for (const selector of selectors) {
     const error = validateSelector(selector)
     if (error === undefined) continue
-    const inner = `invalid service selector ${formatSelector(selector)}: ${error}`
+    const inner = `invalid service selector ${formatGoLabelSelector(selector)}: ${error}`
     addError("serviceSelectors", `${inner}\nfailed to parse service selector for ${name}`)
   }
   return selectors.toSorted((a, b) => (canonicalizeSelector(a) < canonicalizeSelector(b) ? -1 : 1))
@@ -68,10 +73,10 @@ export function checkServiceSelectors(
  * Returns the distinct pools selected by name, then by label. Without either list, returns all. Unknown names are
  * ignored.
  */
-export function selectPools(
+export function selectAdvertisementPools(
   spec: AdvertisementSelectors,
   pools: ReadonlyMap<string, ParsedPool>,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): ParsedPool[] {
   const { ipAddressPools = [], ipAddressPoolSelectors = [] } = spec
   if (ipAddressPools.length + ipAddressPoolSelectors.length === 0) return [...pools.values()]
@@ -87,5 +92,5 @@ export function selectPools(
 /** Returns MetalLB's error message for an invalid selector, or undefined if it is valid. */
 export const describeInvalidSelector = (selector: LabelSelector): string | undefined => {
   const error = validateSelector(selector)
-  return error === undefined ? undefined : `${error}\ninvalid label selector ${formatSelector(selector)}`
+  return error === undefined ? undefined : `${error}\ninvalid label selector ${formatGoLabelSelector(selector)}`
 }

@@ -1,5 +1,5 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { ConfigurationKind, AddError } from "./validation-error.ts"
+import type { ConfigurationKind, ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
 /** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
@@ -38,7 +38,7 @@ export function readIntegerAnnotation(
   annotations: Readonly<Record<string, string>> | undefined,
   name: string,
   { from, to }: { readonly from: number; readonly to: number },
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): number | undefined {
   const text = annotations?.[name]
   if (text === undefined) return undefined

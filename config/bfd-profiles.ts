@@ -1,5 +1,5 @@
 import type { BFDProfileSpec, ResourceFacts } from "./facts.ts"
-import { collectErrors, type ValidationError } from "./validation-error.ts"
+import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 
 type ProfileFacts = ResourceFacts<BFDProfileSpec>
 
@@ -20,7 +20,7 @@ export function readBFDProfiles(
   const valid = new Map<string, BFDProfileSpec>()
   const names = new Set<string>()
   for (const [index, { name, spec }] of profiles.entries()) {
-    const { addError, isValid } = collectErrors(errors, "BFDProfile", name)
+    const { addError, isValid } = createValidationErrorCollector(errors, "BFDProfile", name)
     const addProfileError = (field: string, text: string) =>
       addError(field, `parsing bfd profile #${index + 1}: ${text}`)
     if (name === "") addProfileError("name", "missing bfd profile name")

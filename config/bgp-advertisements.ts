@@ -1,11 +1,11 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkDuplicates,
+  checkDuplicateListEntries,
   checkDuplicateSelectors,
   checkServiceSelectors,
-  selectNodes,
-  selectPools,
+  selectAdvertisementNodes,
+  selectAdvertisementPools,
 } from "./advertisements.ts"
 import {
   type CommunityAliases,
@@ -16,7 +16,11 @@ import {
 } from "./communities.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPAdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
-import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import {
+  type ValidationErrorCallback,
+  createValidationErrorCollector,
+  type ValidationError,
+} from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import type { BGPAdvertisement } from "./snapshot.ts"
@@ -33,9 +37,9 @@ export function readBGPAdvertisements(
 ): ReadonlyMap<string, readonly BGPAdvertisement[]> {
   const attached = new Map<string, BGPAdvertisement[]>([...pools.keys()].map((name) => [name, []]))
   for (const facts of objects) {
-    const { addError, isValid } = collectErrors(errors, "BGPAdvertisement", facts.name)
+    const { addError, isValid } = createValidationErrorCollector(errors, "BGPAdvertisement", facts.name)
     const advertisement = readAdvertisement(facts, aliases, nodes, addError)
-    for (const pool of selectPools(facts.spec, pools, addError)) {
+    for (const pool of selectAdvertisementPools(facts.spec, pools, addError)) {
       const present = attached.get(pool.name) ?? []
       checkAgainstPool(advertisement, pool, present, addError)
       if (isValid()) present.push(advertisement)
@@ -51,12 +55,12 @@ function readAdvertisement(
   { name, spec, annotations }: BGPFacts,
   aliases: CommunityAliases,
   nodes: readonly NodeFacts[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec
-  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
-  checkDuplicates("communities", "community", communities, addError)
-  checkDuplicates("peers", "peers", peers, addError)
+  checkDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicateListEntries("communities", "community", communities, addError)
+  checkDuplicateListEntries("peers", "peers", peers, addError)
   checkDuplicateSelectors(spec, addError)
   const lengths = [
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
@@ -84,7 +88,7 @@ function readAdvertisement(
     { from: 1, to: maxPrepend },
     addError,
   )
-  const eligible = selectNodes(name, spec, nodes, addError)
+  const eligible = selectAdvertisementNodes(name, spec, nodes, addError)
   return omitUndefined({
     name,
     nodes: eligible,
@@ -103,7 +107,7 @@ function checkAgainstPool(
   advertisement: BGPAdvertisement,
   pool: ParsedPool,
   present: readonly BGPAdvertisement[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): void {
   for (const { text, blocks } of pool.entries) {
     const [first] = blocks

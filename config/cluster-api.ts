@@ -14,29 +14,29 @@ import type {
  */
 export interface ClusterApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
-  watch(selection: WatchSelection, on: ClusterHandlers): { stop(): void }
+  watch(selection: WatchedResourceSelection, on: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
-  writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome>
+  writeServiceStatus(write: ServiceStatusWrite): Promise<ServiceStatusWriteResult>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
-  recordEvent(event: ServiceEvent): void
+  recordEvent(event: KubernetesServiceEvent): void
   /** Records an Event on a Node, like `recordEvent`. */
-  recordNodeEvent(event: NodeEvent): void
+  recordNodeEvent(event: KubernetesNodeEvent): void
   /**
    * Sets the desired status of an IPAddressPool. Failed writes are retried until a newer status replaces it or
    * `clearDesiredState` is called.
    */
   writePoolStatus(status: PoolStatus): void
-  reportConfiguration(report: ConfigurationReport): void
+  reportConfiguration(report: ConfigurationStateReport): void
   /** Sets the desired status objects of a node, and deletes the others. Nothing changes before the first call. */
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
-  setDesiredSessionStates(desired: DesiredSessionStates): void
+  setDesiredSessionStates(desired: DesiredBgpSessionStates): void
   /**
    * Sets the desired conditions of Services. A Service that is not listed keeps its condition. Only the controller calls this
    * method.
    */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
-  /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `reportTtlMs`. */
+  /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
   reportServices(report: ServiceReport): void
   /** Publishes the nodes that do not respond to a speaker, for the controller. */
   reportSilentNodes(report: SilentNodeReport): void
@@ -57,7 +57,7 @@ export interface ClusterApi {
 }
 
 /** Selects the resources to watch. */
-export interface WatchSelection {
+export interface WatchedResourceSelection {
   readonly services?: boolean
   readonly endpoints?: boolean
   /** Watches the custom resources in Troupe's namespace, and all Nodes and Namespaces. */
@@ -74,7 +74,7 @@ export interface WatchSelection {
 }
 
 /** The callbacks of a Kubernetes watch. A callback receives undefined if the object was deleted. */
-export interface ClusterHandlers {
+export interface ClusterWatchHandlers {
   service?(key: ServiceKey, service: ServiceFacts | undefined): void
   endpoints?(key: ServiceKey, endpoints: EndpointFacts): void
   node?(name: string, node: NodeFacts | undefined): void
@@ -105,7 +105,7 @@ export interface ServiceStatusWrite {
 }
 
 /** The result of writing a Service's status with `writeServiceStatus`. */
-export type WriteOutcome =
+export type ServiceStatusWriteResult =
   | { readonly kind: "written"; readonly resourceVersion: string }
   /** The Service has changed since `resourceVersion`. */
   | { readonly kind: "conflict" }
@@ -113,7 +113,7 @@ export type WriteOutcome =
   | { readonly kind: "failed"; readonly message: string; readonly retryAfterMs?: number }
 
 /** A Kubernetes Event about a Service. */
-export interface ServiceEvent {
+export interface KubernetesServiceEvent {
   readonly key: ServiceKey
   readonly uid: string
   readonly type: "Normal" | "Warning"
@@ -129,7 +129,7 @@ export interface ServiceEvent {
 }
 
 /** A Kubernetes Event about a Node. */
-export interface NodeEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
+export interface KubernetesNodeEvent extends Pick<KubernetesServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly node: string
 }
 
@@ -143,7 +143,7 @@ export interface PoolStatus {
 }
 
 /** The status condition that the controller or a speaker reports in its ConfigurationState resource. */
-export interface ConfigurationReport {
+export interface ConfigurationStateReport {
   readonly component: "controller" | "speaker"
   /** The speaker's node. Absent for the controller. */
   readonly nodeName?: string
@@ -184,14 +184,14 @@ export interface DesiredServiceConditions {
 /** The problems that one speaker has detected for Services. */
 export interface ServiceReport {
   readonly nodeName: string
-  readonly findings: readonly ServiceFinding[]
+  readonly findings: readonly DetectedServiceProblem[]
 }
 
 /** A problem that a speaker has detected for one Service. */
-export interface ServiceFinding {
+export interface DetectedServiceProblem {
   readonly service: ServiceKey
   readonly uid: string
-  readonly reason: FindingReason
+  readonly reason: ServiceProblemReason
   readonly message: string
   /** Number of nodes that must report the same finding before the controller accepts it. Default 1. */
   readonly nodes?: number
@@ -204,7 +204,7 @@ export interface ServiceFinding {
  * - `RequestsLost`, `RepliesLost`, `NotAnswering`: the cause of missing replies, as diagnosed by the announcing node.
  * - `NoSession`: the Service relies on BGP, and no session of this node carries its routes.
  */
-export const findingReasons = [
+export const serviceProblemReasons = [
   "GossipSplit",
   "BothAnnounce",
   "NoReply",
@@ -213,8 +213,8 @@ export const findingReasons = [
   "NotAnswering",
   "NoSession",
 ] as const
-/** The reason code of a problem that a speaker has detected for a Service. `findingReasons` describes the codes. */
-export type FindingReason = (typeof findingReasons)[number]
+/** The reason code of a problem that a speaker has detected for a Service. `serviceProblemReasons` describes the codes. */
+export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
 export interface ReceivedServiceReport extends ServiceReport {
@@ -240,23 +240,23 @@ export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs
 }
 
 /** Maximum number of nodes in a SilentNodeReport. */
-export const maxSilentNodes = 32
+export const maxSilentNodesPerReport = 32
 
 /** Maximum number of findings in a ServiceReport. */
-export const maxServiceFindings = 500
+export const maxServiceProblemsPerReport = 500
 
 /** How long the controller keeps a speaker's report. A speaker that restarts sends a new report within this time. */
-export const reportTtlMs = 45_000
+export const speakerReportTtlMs = 45_000
 
 /** The desired BGPSessionStates of a node, one per BGPPeer. */
-export interface DesiredSessionStates {
+export interface DesiredBgpSessionStates {
   readonly nodeName: string
   /** The state of each session, by the name of its BGPPeer. */
-  readonly sessions: ReadonlyMap<string, SessionState>
+  readonly sessions: ReadonlyMap<string, BgpSessionStatus>
 }
 
 /** The status of a BGPSessionState. */
-export interface SessionState {
+export interface BgpSessionStatus {
   /** The peer's address, or the interface name for an unnumbered peer. */
   readonly peer: string
   readonly vrf?: string

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from "../common/result.ts"
 import type { CommunitySpec, ResourceFacts } from "./facts.ts"
-import { collectErrors, type ValidationError } from "./validation-error.ts"
+import { createValidationErrorCollector, type ValidationError } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
 /** A BGP community, classic (RFC 1997) or large (RFC 8092). `text` is canonical: `65000:1`, `65000:1:2`. */
@@ -60,7 +60,7 @@ export function readCommunityAliases(
   const aliases = new Map<string, Community>()
   const seen = new Set<string>()
   for (const { name: object, spec } of objects) {
-    const { addError } = collectErrors(errors, "Community", object)
+    const { addError } = createValidationErrorCollector(errors, "Community", object)
     for (const { name = "", value = "" } of spec.communities ?? []) {
       const community = parseCommunity(value)
       if (!community.ok) addError("communities", `parsing community ${quoteGoString(name)}: ${community.error}`)

@@ -8,17 +8,17 @@ import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts }
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
 import { readL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeer } from "./frr-mode.ts"
-import { type BgpMode, validateForMode } from "./modes.ts"
-import { validateEchoMode, validatePeerReferences, type PeerReferenceTargets } from "./peer-references.ts"
+import { type BgpMode, validateForBgpMode } from "./modes.ts"
+import { validateBfdEchoMode, validatePeerReferences, type PeerSecretsAndBfdProfiles } from "./peer-references.ts"
 import { readPeers } from "./peers.ts"
 import { readPools } from "./pools.ts"
-import { validateTypes } from "./resources/check.ts"
+import { validateSchemaTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
 import { specSchemas } from "./resources/specs.ts"
 import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { ConfigurationSnapshot } from "./snapshot.ts"
 
-export interface CompileOptions {
+export interface CompileConfigurationOptions {
   /** The node to compile for. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
   readonly nodeName?: string
   /** The installation's namespace, for error messages only. */
@@ -34,7 +34,7 @@ export interface CompileOptions {
  */
 export function compileConfiguration(
   facts: ConfigurationFacts,
-  { nodeName, namespace = "metallb-system", mode = "native" }: CompileOptions = {},
+  { nodeName, namespace = "metallb-system", mode = "native" }: CompileConfigurationOptions = {},
 ): Result<ConfigurationSnapshot, readonly ValidationError[]> {
   const errors: ValidationError[] = []
   const labels = facts.nodes.find(({ name }) => name === nodeName)?.labels
@@ -51,7 +51,7 @@ export function compileConfiguration(
     bfdProfiles: filterWellTyped("BFDProfile", facts.bfdProfiles ?? [], errors),
   }
 
-  errors.push(...validateForMode(mode, sorted))
+  errors.push(...validateForBgpMode(mode, sorted))
   const profiles = readBFDProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
   const aliases = readCommunityAliases(sorted.communities, errors)
@@ -65,7 +65,7 @@ export function compileConfiguration(
     l2Advertisements: l2.get(pool.name) ?? [],
     bgpAdvertisements: bgp.get(pool.name) ?? [],
   }))
-  errors.push(...validateEchoMode(finished, sorted.peers, profiles))
+  errors.push(...validateBfdEchoMode(finished, sorted.peers, profiles))
   if (errors.length > 0) return err(errors)
   const isFrr = mode === "frr" || mode === "frr-k8s"
   const specs = new Map(isFrr ? sorted.peers.map(({ name, spec }) => [name, spec]) : [])
@@ -79,7 +79,7 @@ export function compileConfiguration(
 }
 
 /** Removes the resources that address allocation does not need, so that errors in them do not block the controller. */
-export const selectAllocationFacts = (facts: ConfigurationFacts): ConfigurationFacts => {
+export const selectResourcesForAllocation = (facts: ConfigurationFacts): ConfigurationFacts => {
   const { passwordSecrets: _, bfdProfiles: __, ...rest } = facts
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
@@ -103,7 +103,7 @@ function filterWellTyped<Spec>(
   errors: ValidationError[],
 ): readonly ResourceFacts<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateSchemaTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
       errors.push({
@@ -125,7 +125,7 @@ function readPeersAndReferences(
 ) {
   const found: ValidationError[] = []
   const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
-  const targets: PeerReferenceTargets = omitUndefined({
+  const targets: PeerSecretsAndBfdProfiles = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),

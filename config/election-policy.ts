@@ -1,5 +1,5 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { AddError } from "./validation-error.ts"
+import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
 /** Annotation of an L2Advertisement with a comma-separated list of policies. */
@@ -17,7 +17,7 @@ export type ElectionPolicy = (typeof electionPolicies)[number]
 /** Returns the distinct policies in name order, or undefined if the annotation is absent or invalid. */
 export function readElectionPolicy(
   annotations: Readonly<Record<string, string>>,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): readonly ElectionPolicy[] | undefined {
   const text = annotations[electionPolicyAnnotation]
   if (text === undefined) return undefined

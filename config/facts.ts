@@ -6,7 +6,7 @@ import type { communitySchema } from "./resources/community.ts"
 import type { selectorField } from "./resources/fields.ts"
 import type { ipAddressPoolSchema } from "./resources/ip-address-pool.ts"
 import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
-import type { TypeOf } from "./resources/schema.ts"
+import type { SchemaValueType } from "./resources/schema.ts"
 import type { SecretText } from "./secret-text.ts"
 
 /** Facts are the fields of Kubernetes objects that Troupe uses. This file defines them, and `kubernetes/` extracts them. */
@@ -51,7 +51,7 @@ export interface ServiceCondition {
 }
 
 /** One entry of an EndpointSlice. */
-export interface Endpoint {
+export interface EndpointSliceEntry {
   readonly addresses: readonly string[]
   readonly nodeName?: string
   /** The endpoint's TCP ports. Absent if there are none. */
@@ -64,7 +64,7 @@ export interface Endpoint {
 /** All EndpointSlices of one Service together. */
 export interface EndpointFacts {
   readonly key: ServiceKey
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly EndpointSliceEntry[]
 }
 
 /** The fields of a Node that allocation and announcement depend on. */
@@ -111,19 +111,19 @@ export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
 }
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
-export type LabelSelector = TypeOf<ReturnType<typeof selectorField>>
+export type LabelSelector = SchemaValueType<ReturnType<typeof selectorField>>
 /** The `spec` of an IPAddressPool. */
-export type IPAddressPoolSpec = TypeOf<typeof ipAddressPoolSchema>
+export type IPAddressPoolSpec = SchemaValueType<typeof ipAddressPoolSchema>
 /** The `spec` of an L2Advertisement. */
-export type L2AdvertisementSpec = TypeOf<typeof l2AdvertisementSchema>
+export type L2AdvertisementSpec = SchemaValueType<typeof l2AdvertisementSchema>
 /** The `spec` of a BGPAdvertisement. */
-export type BGPAdvertisementSpec = TypeOf<typeof bgpAdvertisementSchema>
+export type BGPAdvertisementSpec = SchemaValueType<typeof bgpAdvertisementSchema>
 /** The `spec` of a BGPPeer in version v1beta2. Durations use Go's syntax, such as `1m30s`. */
-export type BGPPeerSpec = TypeOf<typeof bgpPeerSchema>
+export type BGPPeerSpec = SchemaValueType<typeof bgpPeerSchema>
 /** The `spec` of a Community. */
-export type CommunitySpec = TypeOf<typeof communitySchema>
+export type CommunitySpec = SchemaValueType<typeof communitySchema>
 /** The `spec` of a BFDProfile. Intervals are in milliseconds. Absent fields have FRR's defaults. */
-export type BFDProfileSpec = TypeOf<typeof bfdProfileSchema>
+export type BFDProfileSpec = SchemaValueType<typeof bfdProfileSchema>
 
 /** A Secret in Troupe's namespace. Its content is read only if `type` is `kubernetes.io/basic-auth`. */
 export interface SecretFacts {

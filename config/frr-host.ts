@@ -2,7 +2,7 @@ import type { FrrConfiguration } from "../protocols/frr/configuration.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 
 /** Access to a speaker's FRR, through frr-k8s resources or through files shared with a sidecar. */
-export interface FrrHost {
+export interface FrrBackendApi {
   /**
    * Sets FRR's desired configuration, and restores it if something else changes it. Pass undefined if the node has had no
    * BGPPeer since start-up, to remove any leftover configuration. FRR is not changed before the first call.
@@ -15,7 +15,7 @@ export interface FrrHost {
 /** The observed state of FRR. */
 export interface FrrStatus {
   /** The state of each BGP session, keyed by the result of `formatNeighbourId`. */
-  readonly sessions: ReadonlyMap<string, FrrSession>
+  readonly sessions: ReadonlyMap<string, FrrSessionStatus>
   /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>
   /** The reason why FRR has not applied the configuration, if one is known. */
@@ -23,7 +23,7 @@ export interface FrrStatus {
 }
 
 /** The state of one neighbor in FRR. */
-export interface FrrSession {
+export interface FrrSessionStatus {
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** FRR's reason for the last reset. */
@@ -43,7 +43,7 @@ export interface FrrMessageCounts {
   readonly total: number
 }
 
-const states: Readonly<Record<string, FrrSession["state"]>> = {
+const states: Readonly<Record<string, FrrSessionStatus["state"]>> = {
   Connect: "connect",
   Active: "active",
   OpenSent: "open-sent",
@@ -52,7 +52,7 @@ const states: Readonly<Record<string, FrrSession["state"]>> = {
 }
 
 /** Converts FRR's BGP and BFD state names. An unknown BGP state becomes `idle`, and an unknown BFD state is omitted. */
-export function parseFrrSessionState(bgp: string, bfd: string): FrrSession {
+export function parseFrrSessionState(bgp: string, bfd: string): FrrSessionStatus {
   const path = bfd === "up" || bfd === "down" || bfd === "init" ? bfd : bfd === "shutdown" ? "admin-down" : undefined
   return omitUndefined({ state: states[bgp] ?? "idle", bfd: path })
 }

@@ -58,7 +58,7 @@ export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterabl
 }
 
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
-export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Iterable<BackendWarning> {
+export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Iterable<BgpBackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -110,15 +110,15 @@ const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonl
 const sidecarAnnotations = [`${apiGroup}/med`, `${apiGroup}/as-path-prepend`, `${apiGroup}/ttl-security-hops`]
 
 /** A warning about a valid setting that may not work with the BGP backend. */
-export type BackendWarning = ValidationError & { readonly field: string }
+export type BgpBackendWarning = ValidationError & { readonly field: string }
 
 const backendNames = { frr: "an FRR beside the speaker", "frr-k8s": "frr-k8s" }
 
 /** Warns about settings of BGPPeers and BGPAdvertisements that cannot be passed to FRR. */
-export function* findUnsupportedSettings(
+export function* findUnsupportedFrrSettings(
   mode: "frr" | "frr-k8s",
   { peers, bgpAdvertisements }: ConfigurationFacts,
-): Iterable<BackendWarning> {
+): Iterable<BgpBackendWarning> {
   for (const { name, spec, annotations } of peers) {
     const object = { kind: "BGPPeer", name } as const
     if (mode === "frr-k8s")
@@ -135,7 +135,7 @@ function* findUnsupportedAnnotations(
   mode: "frr" | "frr-k8s",
   object: ValidationError["object"],
   annotations: Readonly<Record<string, string>> = {},
-): Iterable<BackendWarning> {
+): Iterable<BgpBackendWarning> {
   for (const annotation of Object.keys(troupeAnnotations[object.kind] ?? {}))
     if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
       const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${backendNames[mode]}`

@@ -45,8 +45,9 @@ function formatSelectorWith(print: (text: string) => string, selector: LabelSele
 }
 
 /** Formats a label selector like Go's `%v`: `{map[foo:bar] [{key In [a b]}]}`. */
-export const formatSelector = (selector: LabelSelector): string => formatSelectorWith(String, selector)
+export const formatGoLabelSelector = (selector: LabelSelector): string => formatSelectorWith(String, selector)
 /** Formats a label selector like Go's `%q`: `{map["foo":"bar"] []}`. */
-export const quoteSelector = (selector: LabelSelector): string => formatSelectorWith(quoteGoString, selector)
+export const quoteGoLabelSelector = (selector: LabelSelector): string => formatSelectorWith(quoteGoString, selector)
 /** Formats a match expression like Go's `%q`: `{"key" "In" ["a" "b"]}`. */
-export const quoteExpression = (expression: Expression): string => formatExpressionWith(quoteGoString, expression)
+export const quoteGoMatchExpression = (expression: Expression): string =>
+  formatExpressionWith(quoteGoString, expression)

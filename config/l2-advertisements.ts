@@ -1,15 +1,19 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkDuplicates,
+  checkDuplicateListEntries,
   checkDuplicateSelectors,
   checkServiceSelectors,
-  selectNodes,
-  selectPools,
+  selectAdvertisementNodes,
+  selectAdvertisementPools,
 } from "./advertisements.ts"
 import { readElectionPolicy } from "./election-policy.ts"
 import type { L2AdvertisementSpec, NodeFacts, ResourceFacts } from "./facts.ts"
-import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { formatSelector } from "./go-text.ts"
+import {
+  type ValidationErrorCallback,
+  createValidationErrorCollector,
+  type ValidationError,
+} from "./validation-error.ts"
+import { formatGoLabelSelector } from "./go-text.ts"
 import type { ParsedPool } from "./pools.ts"
 import { canonicalizeSelector, matchesSelector, validateSelector } from "./selector.ts"
 import type { L2Advertisement } from "./snapshot.ts"
@@ -32,9 +36,9 @@ export function readL2Advertisements(
   // If two Nodes report one address, all speakers must choose the same owner.
   addresses.sort((a, b) => (a.node < b.node ? -1 : 1))
   for (const facts of objects) {
-    const { addError, isValid } = collectErrors(errors, "L2Advertisement", facts.name)
+    const { addError, isValid } = createValidationErrorCollector(errors, "L2Advertisement", facts.name)
     const advertisement = readAdvertisement(facts, nodes, addError)
-    const targets = selectPools(facts.spec, pools, addError)
+    const targets = selectAdvertisementPools(facts.spec, pools, addError)
     if (!isValid()) continue
     const nodeAddresses = new Map([...targets].flatMap((pool) => findNodeAddresses(pool, addresses)))
     for (const { name } of targets) {
@@ -58,11 +62,11 @@ const findNodeAddresses = ({ blocks }: ParsedPool, addresses: readonly { ip: Ip;
 function readAdvertisement(
   { name, spec, annotations = {} }: L2Facts,
   nodes: readonly NodeFacts[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): L2Advertisement {
-  checkDuplicates("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  checkDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
   checkDuplicateSelectors(spec, addError)
-  const eligible = selectNodes(name, spec, nodes, addError)
+  const eligible = selectAdvertisementNodes(name, spec, nodes, addError)
   const serviceSelectors = checkServiceSelectors(name, spec, addError)
   const interfaces = spec.interfaces ?? []
   return omitUndefined({
@@ -81,12 +85,17 @@ function readAdvertisement(
 }
 
 /** Returns each node's score, which is the sum of the weights of all matching preferences. */
-function readScores(name: string, spec: L2AdvertisementSpec, nodes: readonly NodeFacts[], addError: AddError) {
+function readScores(
+  name: string,
+  spec: L2AdvertisementSpec,
+  nodes: readonly NodeFacts[],
+  addError: ValidationErrorCallback,
+) {
   const scores = new Map<string, number>()
   for (const { weight, preference } of spec.preferredNodeSelectors ?? []) {
     const error = validateSelector(preference)
     if (error !== undefined) {
-      const inner = `${error}\ninvalid preferred node selector ${formatSelector(preference)}`
+      const inner = `${error}\ninvalid preferred node selector ${formatGoLabelSelector(preference)}`
       addError("preferredNodeSelectors", `${inner}\nfailed to parse preferred node selectors for ${name}`)
     }
     for (const node of nodes)

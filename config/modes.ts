@@ -1,7 +1,7 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { findDuplicatePeers, validateFrrPeers, type BackendWarning, findUnsupportedSettings } from "./frr-mode.ts"
+import { findDuplicatePeers, validateFrrPeers, type BgpBackendWarning, findUnsupportedFrrSettings } from "./frr-mode.ts"
 import { quoteGoString } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
@@ -55,12 +55,12 @@ const rules: Readonly<Record<BgpMode, readonly ModeRule[]>> = {
 }
 
 /** Returns the errors for settings that this BGP backend does not support. */
-export const validateForMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
+export const validateForBgpMode = (mode: BgpMode, facts: ConfigurationFacts): ValidationError[] =>
   rules[mode].flatMap((rule) => [...rule(facts)])
 
 /** Returns warnings about valid settings that may not work in this mode. */
-export const findModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BackendWarning[] =>
-  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedSettings(mode, facts)] : [...findDuplicatePeers(facts)]
+export const findBgpModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BgpBackendWarning[] =>
+  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedFrrSettings(mode, facts)] : [...findDuplicatePeers(facts)]
 
 function rejectFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {

@@ -4,15 +4,15 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import { readIntegerAnnotation } from "./annotations.ts"
 import type { BGPPeerSpec, SecretFacts } from "./facts.ts"
-import type { AddError } from "./validation-error.ts"
+import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
-import type { Peer, PeerImportSettings, PeerSession } from "./snapshot.ts"
+import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings } from "./snapshot.ts"
 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type PeerAnnotationSettings = Pick<Peer, "isPasswordUnread"> &
-  Pick<PeerSession, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
+export type PeerAnnotationSettings = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
+  Pick<BgpPeerSessionSettings, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
 const bgpPort = 179
@@ -25,7 +25,7 @@ export function readPeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): PeerAnnotationSettings {
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
@@ -43,8 +43,8 @@ export function readPeerAnnotations(
 function readListening(
   annotations: Annotations,
   { interface: device }: BGPPeerSpec,
-  addError: AddError,
-): Pick<PeerSession, "passive" | "listenPort"> {
+  addError: ValidationErrorCallback,
+): Pick<BgpPeerSessionSettings, "passive" | "listenPort"> {
   const isPassive = readBoolean(annotations, `${apiGroup}/passive`, addError)
   const port = readIntegerAnnotation(annotations, `${apiGroup}/listen-port`, { from: 1, to: 65_535 }, addError)
   const isListening = isPassive || port !== undefined
@@ -57,7 +57,7 @@ function readListening(
   return omitUndefined({ passive: isPassive || undefined, listenPort: isListening ? (port ?? bgpPort) : undefined })
 }
 
-function readBoolean(annotations: Annotations, name: string, addError: AddError): boolean {
+function readBoolean(annotations: Annotations, name: string, addError: ValidationErrorCallback): boolean {
   const text = annotations[name]
   if (text !== undefined && text !== "true" && text !== "false") {
     addError(field, `invalid ${name} ${quoteGoString(text)}: must be "true" or "false"`)
@@ -72,7 +72,7 @@ function readAuthentication(
   annotations: Annotations,
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): Pick<PeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
@@ -102,7 +102,7 @@ function readEnum<T extends string>(
   values: readonly [T, ...T[]],
   annotations: Annotations,
   name: string,
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): T {
   const text = annotations[name]
   const found = values.find((value) => value === text)
@@ -127,8 +127,8 @@ const hostTables: ReadonlySet<number> = new Set([253, 254, 255])
 function readImport(
   annotations: Annotations,
   { vrf }: BGPPeerSpec,
-  addError: AddError,
-): PeerImportSettings | undefined {
+  addError: ValidationErrorCallback,
+): PeerRouteImportSettings | undefined {
   const text = annotations[`${apiGroup}/import-prefixes`]
   const maximum = readIntegerAnnotation(
     annotations,
@@ -166,7 +166,7 @@ function readImport(
 }
 
 /** Parses the comma-separated prefixes of the `import-sources` annotation. They must be in canonical CIDR notation. */
-function readSources(text: string | undefined, addError: AddError): readonly string[] | undefined {
+function readSources(text: string | undefined, addError: ValidationErrorCallback): readonly string[] | undefined {
   if (text === undefined) return undefined
   const parts = text.split(/[\s,]+/).filter((part) => part !== "")
   if (parts.length === 0 || parts.length > maxSources) {

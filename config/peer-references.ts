@@ -8,7 +8,7 @@ import { quoteGoString } from "./go-text.ts"
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
 /** The objects that a BGPPeer can refer to. */
-export interface PeerReferenceTargets {
+export interface PeerSecretsAndBfdProfiles {
   readonly namespace: string
   /** The Secrets of the namespace. If the list is absent, references to Secrets are not checked. */
   readonly secrets?: readonly SecretFacts[]
@@ -20,7 +20,7 @@ export interface PeerReferenceTargets {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validatePeerReferences(peer: PeerFacts, targets: PeerReferenceTargets): ValidationError[] {
+export function validatePeerReferences(peer: PeerFacts, targets: PeerSecretsAndBfdProfiles): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)
@@ -44,7 +44,7 @@ export function validatePeerReferences(peer: PeerFacts, targets: PeerReferenceTa
 /** Validates the Secret with the TCP-AO key. */
 function validateKeySecret(
   { annotations }: PeerFacts,
-  { namespace, secrets }: PeerReferenceTargets,
+  { namespace, secrets }: PeerSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
@@ -60,7 +60,7 @@ function validateKeySecret(
 
 function validatePasswordSecret(
   { name, spec }: PeerFacts,
-  { namespace, secrets }: PeerReferenceTargets,
+  { namespace, secrets }: PeerSecretsAndBfdProfiles,
 ): SecretError | undefined {
   const secretName = spec.passwordSecret?.name ?? ""
   // Skip the check if `password` is set too, because a separate error reports that combination.
@@ -79,7 +79,7 @@ function validatePasswordSecret(
 }
 
 /** Rejects BFD echo mode for peers that get an IPv6 pool, as MetalLB does. */
-export function validateEchoMode(
+export function validateBfdEchoMode(
   pools: Iterable<Pool>,
   peers: readonly PeerFacts[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,

@@ -1,6 +1,6 @@
 import { formatDuration, parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec } from "./facts.ts"
-import type { AddError } from "./validation-error.ts"
+import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
 export interface PeerTimers {
@@ -15,7 +15,10 @@ const maxHoldSeconds = 65_535
  * Reads the timers. The hold time is 0 or at least 3 s (RFC 4271 §4.2), and 90 s by default (§10). The keepalive time
  * is truncated to seconds, and omitted if it is below 1 s (§4.4).
  */
-export function readPeerTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addError: AddError): PeerTimers {
+export function readPeerTimers(
+  { holdTime, keepaliveTime }: BGPPeerSpec,
+  addError: ValidationErrorCallback,
+): PeerTimers {
   const read = (field: string, text: string | undefined): number | undefined => {
     if (text === undefined) return undefined
     const ms = parseDurationMs(text)
@@ -40,7 +43,10 @@ export function readPeerTimers({ holdTime, keepaliveTime }: BGPPeerSpec, addErro
 }
 
 /** Reads `connectTime`. It repeats the CRD's CEL rules, because facts may not come from an API server. */
-export function readConnectSeconds({ connectTime }: BGPPeerSpec, addError: AddError): number | undefined {
+export function readPeerConnectTimeSeconds(
+  { connectTime }: BGPPeerSpec,
+  addError: ValidationErrorCallback,
+): number | undefined {
   if (connectTime === undefined || connectTime === "") return undefined
   const ms = parseDurationMs(connectTime)
   if (ms === undefined) addError("connectTime", `time: invalid duration ${quoteGoString(connectTime)}`)

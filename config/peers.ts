@@ -2,13 +2,17 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../protocols/ip.ts"
 import { describeInvalidSelector } from "./advertisements.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ResourceFacts, SecretFacts } from "./facts.ts"
-import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
+import {
+  type ValidationErrorCallback,
+  createValidationErrorCollector,
+  type ValidationError,
+} from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 import { readPeerAnnotations } from "./peer-annotations.ts"
-import { readConnectSeconds, readPeerTimers } from "./peer-timers.ts"
+import { readPeerConnectTimeSeconds, readPeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
-import type { Peer, PeerSession } from "./snapshot.ts"
+import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
 
@@ -22,10 +26,10 @@ export function readPeers(
   errors: ValidationError[],
   profiles: ReadonlyMap<string, BFDProfileSpec>,
   secrets?: readonly SecretFacts[],
-): Peer[] {
+): ValidatedBgpPeer[] {
   return peers.flatMap((facts) => {
-    const { addError, isValid } = collectErrors(errors, "BGPPeer", facts.name)
-    const addPeerError: AddError = (field, text) => addError(field, `parsing peer ${facts.name} ${text}`)
+    const { addError, isValid } = createValidationErrorCollector(errors, "BGPPeer", facts.name)
+    const addPeerError: ValidationErrorCallback = (field, text) => addError(field, `parsing peer ${facts.name} ${text}`)
     const peer = readPeer(facts, namespace, addPeerError, secrets)
     const { bfdProfile } = facts.spec
     if (!isValid() || peer === undefined) return []
@@ -41,9 +45,9 @@ export function readPeers(
 function readPeer(
   { name, spec, annotations }: PeerFacts,
   namespace: string,
-  addError: AddError,
+  addError: ValidationErrorCallback,
   secrets: readonly SecretFacts[] | undefined,
-): Peer | undefined {
+): ValidatedBgpPeer | undefined {
   const { myASN, peerASN = 0, dynamicASN = "", peerAddress = "", interface: device = "", nodeSelectors = [] } = spec
   if (myASN === 0) addError("myASN", "missing local ASN")
   if (peerASN === 0 && dynamicASN === "") addError("peerASN", "missing peer ASN and dynamicASN")
@@ -70,11 +74,11 @@ function readPeer(
       `can not have both password and secret ref set in peer config ${quoteGoString(namespace)}/${quoteGoString(name)}`,
     )
 
-  const connectSeconds = readConnectSeconds(spec, addError)
+  const connectSeconds = readPeerConnectTimeSeconds(spec, addError)
   const { isPasswordUnread, ...extras } = readPeerAnnotations(annotations, spec, secrets, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
-  const session: PeerSession = omitUndefined({
+  const session: BgpPeerSessionSettings = omitUndefined({
     // `localASN` replaces `myASN` in the OPEN and in AS paths, like FRR's `local-as … no-prepend replace-as`.
     myASN: spec.localASN || myASN,
     peerASN: isDynamic(dynamicASN) ? dynamicASN : peerASN,
@@ -108,7 +112,11 @@ const restartSeconds = 120
 
 const isDynamic = (text: string): text is "internal" | "external" => text === "internal" || text === "external"
 
-function checkNodeSelectors(name: string, selectors: NonNullable<BGPPeerSpec["nodeSelectors"]>, addError: AddError) {
+function checkNodeSelectors(
+  name: string,
+  selectors: NonNullable<BGPPeerSpec["nodeSelectors"]>,
+  addError: ValidationErrorCallback,
+) {
   const duplicate = findDuplicateSelector(selectors, "nodeSelectors")
   if (duplicate !== undefined) addError("nodeSelectors", duplicate)
   for (const selector of selectors) {

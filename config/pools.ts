@@ -4,8 +4,12 @@ import { getPrefixBounds, rangeToPrefixes } from "../protocols/ip-range.ts"
 import { parsePrefix, type Prefix } from "../protocols/prefix.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { IPAddressPoolSpec, LabelSelector, NamespaceFacts, ResourceFacts } from "./facts.ts"
-import { type AddError, collectErrors, type ValidationError } from "./validation-error.ts"
-import { quoteGoString, formatSelector } from "./go-text.ts"
+import {
+  type ValidationErrorCallback,
+  createValidationErrorCollector,
+  type ValidationError,
+} from "./validation-error.ts"
+import { quoteGoString, formatGoLabelSelector } from "./go-text.ts"
 import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelector } from "./selector.ts"
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
@@ -27,7 +31,7 @@ export function readPools(
   const drafts = new Map<string, ParsedPool>()
   const taken: ClaimedBlock[] = []
   for (const facts of pools) {
-    const { addError, isValid } = collectErrors(errors, "IPAddressPool", facts.name)
+    const { addError, isValid } = createValidationErrorCollector(errors, "IPAddressPool", facts.name)
     const draft = readPool(facts, namespaces, (field, text) =>
       addError(field, `parsing address pool ${facts.name}: ${text}`),
     )
@@ -41,7 +45,7 @@ export function readPools(
 function readPool(
   { name, labels, annotations = {}, spec }: PoolFacts,
   namespaces: readonly NamespaceFacts[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): ParsedPool {
   if (name === "") addError("name", "missing pool name")
   if (spec.addresses.length === 0) addError("addresses", "pool has no prefixes defined")
@@ -68,7 +72,7 @@ const excludeAnnotation = `${apiGroup}/exclude`
 const probeAnnotation = `${apiGroup}/probe-before-assign`
 const maxExcludedBlocks = 1_000
 
-function readExcluded(list: string, addError: AddError): readonly Prefix[] | undefined {
+function readExcluded(list: string, addError: ValidationErrorCallback): readonly Prefix[] | undefined {
   const excluded = list.split(/[,\n]/).flatMap((entry) => {
     const text = entry.trim()
     if (text === "") return []
@@ -86,10 +90,10 @@ function readExcluded(list: string, addError: AddError): readonly Prefix[] | und
 }
 
 /** Returns true if the pool enables `troupe.dev/probe-before-assign`. */
-export const hasProbeAnnotation = ({ annotations }: PoolFacts): boolean =>
+export const isProbeBeforeAssignEnabled = ({ annotations }: PoolFacts): boolean =>
   readProbeSetting(annotations?.[probeAnnotation], () => undefined) ?? false
 
-function readProbeSetting(text: string | undefined, addError: AddError): true | undefined {
+function readProbeSetting(text: string | undefined, addError: ValidationErrorCallback): true | undefined {
   if (text === "true" || text === "") return true
   if (text !== undefined && text !== "false")
     addError("metadata.annotations", `invalid ${probeAnnotation} ${quoteGoString(text)}: must be true or false`)
@@ -119,7 +123,7 @@ function readAllocation(
   pool: string,
   spec: IPAddressPoolSpec["serviceAllocation"],
   namespaces: readonly NamespaceFacts[],
-  addError: AddError,
+  addError: ValidationErrorCallback,
 ): PoolServiceAllocation | undefined {
   if (spec === undefined) return undefined
   const { namespaces: named = [], namespaceSelectors = [], serviceSelectors = [] } = spec
@@ -134,7 +138,7 @@ function readAllocation(
       if (error === undefined) continue
       addError(
         toFieldPath(name),
-        `${error}\ninvalid ${problem} label selector ${formatSelector(selector)} in ip pool ${pool}`,
+        `${error}\ninvalid ${problem} label selector ${formatGoLabelSelector(selector)} in ip pool ${pool}`,
       )
     }
   }
@@ -160,7 +164,7 @@ interface ClaimedBlock {
 }
 
 /** Adds a CIDR block to `taken`, and records an error if it overlaps a block that any pool already uses. */
-function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: AddError): void {
+function claimBlock(block: Prefix, pool: string, taken: ClaimedBlock[], addError: ValidationErrorCallback): void {
   const { first, last } = getPrefixBounds(block)
   const other = taken.find((t) => t.block.family === block.family && t.first <= last && first <= t.last)
   if (other !== undefined)

@@ -1,5 +1,5 @@
 import type { LabelSelector } from "./facts.ts"
-import { quoteExpression, quoteGoString, quoteSelector } from "./go-text.ts"
+import { quoteGoMatchExpression, quoteGoString, quoteGoLabelSelector } from "./go-text.ts"
 import { validateLabelKey, validateLabelValue } from "./label-syntax.ts"
 
 /**
@@ -96,10 +96,10 @@ export function findDuplicateSelector(selectors: readonly LabelSelector[], field
       if (value !== undefined)
         return `duplicate definition of match expression value in label selector ${quoteGoString(value)}`
     }
-    const expression = findDuplicate(expressions.map(quoteExpression))
+    const expression = findDuplicate(expressions.map(quoteGoMatchExpression))
     if (expression !== undefined) return `duplicate definition of match expressions ${expression}`
   }
-  const selector = findDuplicate(sorted.map(quoteSelector))
+  const selector = findDuplicate(sorted.map(quoteGoLabelSelector))
   return selector === undefined ? undefined : `duplicate definition of ${field} ${selector}`
 }
 

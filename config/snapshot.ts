@@ -1,4 +1,4 @@
-import type { Family, Ip } from "../protocols/ip.ts"
+import type { IpFamily, Ip } from "../protocols/ip.ts"
 import type { Prefix } from "../protocols/prefix.ts"
 import type { ElectionPolicy } from "./election-policy.ts"
 import type { BFDProfileSpec, LabelSelector } from "./facts.ts"
@@ -9,7 +9,7 @@ export interface ConfigurationSnapshot {
   /** The pools by name, in name order. */
   readonly pools: ReadonlyMap<string, Pool>
   /** The BGP peers, in name order. */
-  readonly peers: readonly Peer[]
+  readonly peers: readonly ValidatedBgpPeer[]
 }
 
 /** A validated IPAddressPool with the advertisements that select it. */
@@ -64,7 +64,7 @@ export interface BGPAdvertisement {
    * The only address family that this advertisement applies to. It is set for a Service with addresses from two pools,
    * and is the family of the address from this advertisement's pool.
    */
-  readonly family?: Family
+  readonly family?: IpFamily
   readonly aggregationLength: number
   readonly aggregationLengthV6: number
   readonly localPref: number
@@ -80,11 +80,11 @@ export interface BGPAdvertisement {
 }
 
 /** A validated BGPPeer. */
-export interface Peer {
+export interface ValidatedBgpPeer {
   readonly name: string
   /** Selects the nodes that open this session. An empty list selects all. */
   readonly nodeSelectors: readonly LabelSelector[]
-  readonly session: PeerSession
+  readonly session: BgpPeerSessionSettings
   /** Set if the password or key is in a Secret that was not read. The session must not start then. */
   readonly isPasswordUnread?: true
   /** Set if the BGPPeer has `ebgpMultiHop`. */
@@ -110,7 +110,7 @@ export interface FrrPeerSettings {
 }
 
 /** The settings of the BGP session. A change of any of these restarts it. */
-export interface PeerSession {
+export interface BgpPeerSessionSettings {
   /** The local ASN as this peer sees it. */
   readonly myASN: number
   /** The AS number that the peer must have. `internal` accepts only the local ASN, and `external` any other. */
@@ -133,9 +133,9 @@ export interface PeerSession {
   /** The TCP MD5 password, from the BGPPeer or its Secret. */
   readonly password?: string | SecretText
   /** TCP-AO (RFC 5925), in place of a password. */
-  readonly authentication?: PeerAuthentication
+  readonly authentication?: PeerTcpAoSettings
   /** Address families to advertise. Absent: the family of the peer's address. */
-  readonly families?: readonly Family[]
+  readonly families?: readonly IpFamily[]
   /** Enables graceful restart with this restart time, at most 4095 s (RFC 4724). */
   readonly gracefulRestart?: { readonly seconds: number }
   /** Maximum distance of the peer in hops (GTSM, RFC 5082). */
@@ -145,11 +145,11 @@ export interface PeerSession {
   /** The port on which the peer may connect. If absent, the speaker does not listen for it. */
   readonly listenPort?: number
   /** Imports the peer's routes into a kernel routing table. */
-  readonly import?: PeerImportSettings
+  readonly import?: PeerRouteImportSettings
 }
 
 /** A TCP-AO master key tuple (RFC 5925 §3.1). */
-export interface PeerAuthentication {
+export interface PeerTcpAoSettings {
   readonly key: SecretText
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
   /** The KeyIDs of sent and received segments, from 0 to 255. */
@@ -158,7 +158,7 @@ export interface PeerAuthentication {
 }
 
 /** The route import settings of a peer. */
-export interface PeerImportSettings {
+export interface PeerRouteImportSettings {
   /** The prefix ranges that may be imported. Each is valid input for `parsePrefixRange`. */
   readonly prefixes: readonly string[]
   /** Prefix limit across all families. */

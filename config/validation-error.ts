@@ -22,17 +22,21 @@ export type ConfigurationKind =
  * Records a validation error for one object. Validation continues. `more` marks the error as caused by a missing reference
  * (`transient`), or names a conflicting object.
  */
-export type AddError = (field: string, text: string, more?: "transient" | { readonly other: string }) => void
+export type ValidationErrorCallback = (
+  field: string,
+  text: string,
+  more?: "transient" | { readonly other: string },
+) => void
 
 /**
  * Returns `addError`, which appends a validation error for one object to `into`, and `isValid`, which is true if none was
  * added.
  */
-export function collectErrors(
+export function createValidationErrorCollector(
   into: ValidationError[],
   kind: ConfigurationKind,
   name: string,
-): { addError: AddError; isValid: () => boolean } {
+): { addError: ValidationErrorCallback; isValid: () => boolean } {
   const before = into.length
   return {
     addError: (field, text, more) =>

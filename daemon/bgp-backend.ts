@@ -3,14 +3,14 @@ import path from "node:path"
 import { frrActor } from "../actors/frr/frr.ts"
 import type { BgpCommand } from "../actors/session/messages.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
-import type { FrrHost } from "../config/frr-host.ts"
-import type { Actor, ThreadEntry } from "../supervision/actor.ts"
+import type { FrrBackendApi } from "../config/frr-host.ts"
+import type { Actor, ThreadEntryPoint } from "../supervision/actor.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import { type FrrFilesHost, createFrrFilesHost } from "./frr/files-host.ts"
-import { getReloaderFiles } from "./frr/reloader-files.ts"
+import { type FrrSidecarClient, createFrrSidecarClient } from "./frr/files-host.ts"
+import { getFrrReloaderPaths } from "./frr/reloader-files.ts"
 import { queryFrr } from "./frr/vty.ts"
 import type { LogLevel } from "./logging.ts"
 
@@ -56,7 +56,7 @@ export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespac
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const createFrrEntry = (host: FrrHost): ThreadEntry<BgpCommand> => ({
+export const createFrrThreadEntry = (host: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: { host },
@@ -85,12 +85,12 @@ const frrLevels: Readonly<Record<LogLevel, string>> = {
 }
 
 /** Connects to the FRR sidecar. MetalLB's environment variables override the file locations. */
-export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrFilesHost {
+export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrSidecarClient {
   const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
   const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"
-  const files = getReloaderFiles(path.dirname(configuration))
+  const files = getFrrReloaderPaths(path.dirname(configuration))
   const sockets = FRR_VTY_DIRECTORY || "/var/run/frr"
-  return createFrrFilesHost({
+  return createFrrSidecarClient({
     files: { ...files, configuration, pid: FRR_RELOADER_PID_FILE || files.pid },
     hostname: hostname(),
     logLevel: FRR_LOGGING_LEVEL ?? frrLevels[logLevel],

@@ -1,12 +1,12 @@
-import { captureActor } from "../actors/capture/capture.ts"
-import type { CaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
-import { createDescriptorTable } from "../io/descriptors.ts"
+import { captureThreadSupervisorActor } from "../actors/capture/capture.ts"
+import type { FrameCaptureCommand, CapturedFrames } from "../actors/capture/messages.ts"
+import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import type { System } from "../supervision/system.ts"
+import type { ActorSystem } from "../supervision/system.ts"
 import type { LogLevel } from "./logging.ts"
 import type { CaptureThreadConfig } from "./threads/capture.ts"
-import { getThreadModule } from "./threads/thread.ts"
+import { getThreadModuleUrl } from "./threads/thread.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
 const disabledReply: CapturedFrames = {
@@ -30,10 +30,15 @@ interface CaptureOptions {
  * Serves `POST /debug/capture?id=TEXT&address=IP`, which returns the frames captured since the last request with this
  * ID.
  */
-export function createCaptureHandler(system: System, { isAllowed, gossip, logLevel }: CaptureOptions): HttpHandler {
-  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createDescriptorTable() }
-  const thread = { kind: "module", url: getThreadModule("capture"), config } as const
-  const actor = isAllowed ? system.spawn({ id: "capture", actor: captureActor, config: { thread } }) : undefined
+export function createPacketCaptureHandler(
+  system: ActorSystem,
+  { isAllowed, gossip, logLevel }: CaptureOptions,
+): HttpHandler {
+  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createFileDescriptorTable() }
+  const thread = { kind: "module", url: getThreadModuleUrl("capture"), config } as const
+  const actor = isAllowed
+    ? system.spawn({ id: "capture", actor: captureThreadSupervisorActor, config: { thread } })
+    : undefined
   return async ({ method, path, query }) => {
     if (path !== "/debug/capture") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
@@ -42,13 +47,13 @@ export function createCaptureHandler(system: System, { isAllowed, gossip, logLev
     const address = parseIp(query.get("address") ?? "")
     if (!/^[\w-]{1,40}$/.test(id)) return textResponse("the parameter `id` must have 1 to 40 letters and digits", 400)
     if (address === undefined) return textResponse("the parameter `address` must be an IP address", 400)
-    const createRequest = (replyTo: ActorRef<CapturedFrames>): CaptureCommand => ({
+    const createRequest = (replyTo: ActorRef<CapturedFrames>): FrameCaptureCommand => ({
       kind: "capture",
       id,
       address,
       replyTo,
     })
-    const reply = await system.ask<CaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
+    const reply = await system.ask<FrameCaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
     return reply.ok ? jsonResponse(reply.value) : textResponse("the capture thread timed out", 503)
   }
 }

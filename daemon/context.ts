@@ -4,14 +4,14 @@ import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
-import { isLogLevel, createJsonLog, type LogLevel } from "./logging.ts"
-import { setFatalLog } from "./fatal.ts"
+import { isLogLevel, createJsonLogger, type LogLevel } from "./logging.ts"
+import { setFatalErrorLogger } from "./fatal.ts"
 import { createHealthHandler } from "./http/health.ts"
-import { HttpPorts } from "./http/ports.ts"
-import { runHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
-import { waitForSignal, type ShutdownCause } from "./signals.ts"
+import { HttpListenerSet } from "./http/ports.ts"
+import { runHttpHandlers, type HttpHandler, serveHttp } from "./http/serve.ts"
+import { waitForShutdownSignal, type ShutdownCause } from "./signals.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
-import type { Environment } from "../supervision/environment.ts"
+import type { ActorEnvironment } from "../supervision/environment.ts"
 
 /** The flags, log and ports that both daemons set up first. */
 export interface DaemonContext {
@@ -22,14 +22,14 @@ export interface DaemonContext {
   readonly tls: TlsSettings
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
-  readonly ports: HttpPorts
+  readonly ports: HttpListenerSet
   /** Replaces the handlers of the health port. */
   readonly setHealthHandlers: (handlers: readonly HttpHandler[]) => void
   /** Resolves when a shutdown is requested. */
   readonly shutdownRequested: Promise<ShutdownCause>
   /** The simulated host that the speaker runs on. It is set only by `troupe lab` with a simulated network. */
   readonly simulation?: {
-    readonly environment: Environment
+    readonly environment: ActorEnvironment
     /** Changes the thread definitions so that their actors run in the current thread, on the simulated host. */
     readonly inlineThreads: (threads: SpeakerConfig["threads"]) => SpeakerConfig["threads"]
   }
@@ -65,12 +65,12 @@ export function initializeDaemon(
   if (!isLogLevel(logLevel)) {
     throw new UserError(`failed to initialize logging: failed to parse log level: ${logLevel}`)
   }
-  const log = createJsonLog(logLevel)
-  setFatalLog(log)
+  const log = createJsonLogger(logLevel)
+  setFatalErrorLogger(log)
   log.info(`Troupe ${role} starting ${pkg.version}`, { version: pkg.version, node: process.version })
   const tls = readTlsSettings(flags, log)
   const namespace = resolveNamespace(flags.text("namespace"))
-  const ports = new HttpPorts(log)
+  const ports = new HttpListenerSet(log)
   const setHealthHandlers = openHealthPort({ host: healthHost, port: flags.number("health-probe-port") }, ports)
   return {
     flags,
@@ -80,7 +80,7 @@ export function initializeDaemon(
     namespace,
     ports,
     setHealthHandlers,
-    shutdownRequested: waitForSignal(log, flags),
+    shutdownRequested: waitForShutdownSignal(log, flags),
   }
 }
 
@@ -91,10 +91,10 @@ export function initializeDaemon(
  */
 function openHealthPort(
   at: { readonly host: string; readonly port: number },
-  ports: HttpPorts,
+  ports: HttpListenerSet,
 ): DaemonContext["setHealthHandlers"] {
   let handlers: readonly HttpHandler[] = [createHealthHandler(() => "the daemon is starting")]
-  if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHandlers(handlers, request)]))
+  if (at.port !== 0) ports.keepOpen("health", () => serveHttp(at, [(request) => runHttpHandlers(handlers, request)]))
   return (next) => {
     handlers = next
   }

@@ -6,35 +6,35 @@ import type {
 } from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
 import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
-import type { DeadNodesCommand, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
-import { createAccessCheck } from "../kubernetes/client/access.ts"
-import { ChartResourceWatcher } from "../kubernetes/client/chart-resources.ts"
+import type { DeadNodesStatusRequest, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
+import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
+import { HelmResourceReconciler } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
-import { createActorRef, startSystem } from "../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import {
   type ActiveControllerMetrics,
-  exportControllerClientMetrics,
+  exportControllerK8sClientMetrics,
   exportControllerMetrics,
   listControllerWorkQueues,
   exportLeaderMetrics,
 } from "./metrics/controller.ts"
-import { startHistory } from "./history.ts"
-import { ensureGossipKey } from "./gossip-key.ts"
+import { startEventHistory } from "./history.ts"
+import { ensureGossipKeySecret } from "./gossip-key.ts"
 import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
-import { restrictToLeader, createLeadership } from "./leadership.ts"
-import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
-import { runUntilStopped, connectToCluster } from "./run.ts"
+import { restrictWritesToLeader, createControllerLeadership } from "./leadership.ts"
+import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
+import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse } from "./http/serve.ts"
 import { startWebhooks, readWebhookMode } from "./webhooks.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import { probeConfigMap } from "../config/address-probes.ts"
-import { retentionConfigMap } from "../config/address-records.ts"
+import { addressProbeConfigMapName } from "../config/address-probes.ts"
+import { addressRetentionConfigMapName } from "../config/address-records.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { queryActor } from "./query-actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
@@ -57,21 +57,21 @@ export async function runController(context: DaemonContext): Promise<number> {
   const deadNodes = readDeadNodeOptions(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
-  const gossipKey = ensureGossipKey(cluster, context)
+  const gossipKey = ensureGossipKeySecret(cluster, context)
   const api = createClusterApi(cluster, { namespace, podName: flags.text("pod-name"), log })
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
-  const system = startSystem({
+  const system = startActorSystem({
     name: "controller",
     environment: createRealEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
-  const history = startHistory(system, context, {
+  const history = startEventHistory(system, context, {
     component: "controller",
     name: flags.text("pod-name") || "controller",
   })
   const isAllocator = mode !== "onlywebhook"
-  const leadership = createLeadership(cluster, context)
+  const leadership = createControllerLeadership(cluster, context)
   let isSynced = false
   if (isAllocator) {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
@@ -80,14 +80,14 @@ export async function runController(context: DaemonContext): Promise<number> {
     system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
-      store: openConfigMapStore(cluster, namespace, retentionConfigMap, log),
+      store: openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, log),
     }
-    const probeStore = openConfigMapStore(cluster, namespace, probeConfigMap, log)
+    const probeStore = openConfigMapStore(cluster, namespace, addressProbeConfigMapName, log)
     const controller = system.spawn({
       id: "controller",
       actor: controllerActor,
       config: omitUndefined({
-        api: restrictToLeader(api, leadership.isLeading),
+        api: restrictWritesToLeader(api, leadership.isLeading),
         namespace,
         isLeader,
         history: history.ref,
@@ -119,7 +119,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   const chartResources =
     secretName === ""
       ? undefined
-      : new ChartResourceWatcher({
+      : new HelmResourceReconciler({
           cluster,
           namespace,
           secretName,
@@ -139,14 +139,14 @@ export async function runController(context: DaemonContext): Promise<number> {
   }
   const readDeadNodes = async (node?: string) => {
     if (!isAllocator) return undefined
-    return queryActor<DeadNodesCommand, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
+    return queryActor<DeadNodesStatusRequest, DeadNodesStatus>(system, createActorRef("/dead-nodes"), (replyTo) =>
       omitUndefined({ kind: "status", replyTo, node }),
     )
   }
 
   let isReady = false
   try {
-    return await runUntilStopped({
+    return await runDaemonUntilStopped({
       context,
       system,
       getNotReadyReason: async () => {
@@ -161,12 +161,12 @@ export async function runController(context: DaemonContext): Promise<number> {
       },
       getReadyText: () => (isAllocator && leadership.role() === "standby" ? "standby" : "ok"),
       metrics: () =>
-        scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster)
+        scrapeMetrics(async (to) => {
+          exportCommonDaemonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           await history.exportMetrics(to)
           const leaderState = await readLeaderMetrics()
-          exportControllerClientMetrics(to, leaderState)
+          exportControllerK8sClientMetrics(to, leaderState)
           if (leaderState) exportControllerMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
@@ -175,12 +175,12 @@ export async function runController(context: DaemonContext): Promise<number> {
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
             ...(webhooks?.listWorkQueues() ?? []),
           ])
-          exportEventMetrics(to, api.eventCounts())
+          exportKubernetesEventMetrics(to, api.eventCounts())
           if (isAllocator) exportLeaderMetrics(to, leadership)
           exportDeadNodeMetrics(to, await readDeadNodes())
           webhooks?.exportMetrics(to)
         }),
-      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      access: createTokenAuthorizer({ cluster, nonResourceURL: "/metrics" }),
       handlers: [
         async ({ path, query }) =>
           path === "/debug/dead-nodes"

@@ -3,7 +3,7 @@ import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import { type MetricsExporter, toSingleSample } from "./metrics/exporter.ts"
+import { type MetricsExporter, toUnlabeledMetricSample } from "./metrics/exporter.ts"
 
 /**
  * Parses the `--dead-node-*` flags.
@@ -28,13 +28,13 @@ export function exportDeadNodeMetrics(to: MetricsExporter, status: DeadNodesStat
     "troupe_dead_nodes",
     "Nodes currently declared dead, based on reports from other speakers",
     [],
-    toSingleSample(dead),
+    toUnlabeledMetricSample(dead),
   )
-  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], toSingleSample(status.deaths))
+  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], toUnlabeledMetricSample(status.deaths))
   to.counter(
     "troupe_node_returns_total",
     "Nodes that were declared dead and recovered",
     [],
-    toSingleSample(status.returns),
+    toUnlabeledMetricSample(status.returns),
   )
 }

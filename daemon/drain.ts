@@ -1,7 +1,7 @@
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import { type HandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
+import { type HttpHandlerResponse, type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
-export interface Drainable {
+export interface NodeDrainControl {
   /** Returns the drain status of this node, or undefined if the speaker does not reply in time. */
   readonly status: () => Promise<DrainStatus | undefined>
   readonly drain: (isDrained: boolean) => void
@@ -12,7 +12,7 @@ export interface Drainable {
  * status. POST fails if an address would be left unannounced, unless `force=true`.
  */
 export const createDrainHandler =
-  ({ status, drain }: Drainable): HttpHandler =>
+  ({ status, drain }: NodeDrainControl): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/drain") return undefined
     if (method !== "GET" && method !== "POST" && method !== "DELETE")
@@ -30,14 +30,14 @@ export const createDrainHandler =
 
 /** Serves the read-only `GET /debug/drain`. */
 export const createDrainStatusHandler =
-  (status: Drainable["status"]): HttpHandler =>
+  (status: NodeDrainControl["status"]): HttpHandler =>
   async ({ method, path }) => {
     if (path !== "/debug/drain" || method !== "GET") return undefined
     const current = await status()
     return current === undefined ? timeoutResponse : jsonResponse(current)
   }
 
-const timeoutResponse: HandlerResponse = textResponse("the speaker did not answer in time", 503)
+const timeoutResponse: HttpHandlerResponse = textResponse("the speaker did not answer in time", 503)
 
 const maxListed = 5
 

@@ -4,7 +4,7 @@ import { UserError } from "../common/user-error.ts"
 let log: Log | undefined
 
 /** Sets the log for start-up errors. */
-export function setFatalLog(to: Log): void {
+export function setFatalErrorLogger(to: Log): void {
   log = to
 }
 

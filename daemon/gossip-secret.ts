@@ -1,13 +1,13 @@
 import fs from "node:fs"
-import type { Keyring } from "../cluster/messages.ts"
-import type { Cluster } from "../kubernetes/client/cluster.ts"
+import type { GossipKeyring } from "../cluster/messages.ts"
+import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { secretCollection } from "../kubernetes/client/collections.ts"
 import { startInformer } from "../kubernetes/client/informer.ts"
 import { systemClock as time } from "../kubernetes/client/time.ts"
 import { getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { err, ok, type Result } from "../common/result.ts"
 import type { DaemonContext } from "./context.ts"
-import { KeyRotation } from "./keyring.ts"
+import { GossipKeyRotation } from "./keyring.ts"
 
 const retryMs = 2_000
 const filePollMs = 10_000
@@ -23,7 +23,7 @@ export interface GossipSecret {
   /** Returns the reason why there is no key yet, or undefined. */
   readonly getWaitReason: () => string | undefined
   /** Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. */
-  readonly follow: (onChange: (keyring: Keyring) => void) => void
+  readonly follow: (onChange: (keyring: GossipKeyring) => void) => void
   readonly stop: () => void
 }
 
@@ -32,7 +32,7 @@ export interface GossipSecret {
  * a new Secret up to a minute late. Returns undefined if gossip is not encrypted.
  */
 export function loadGossipSecret(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
 ): GossipSecret | undefined {
   const directory = flags.text("ml-secret-key-path")
@@ -74,9 +74,9 @@ export function loadGossipSecret(
    * Starts a key rotation whenever the gossip key changes. Watching the Secret is much faster than waiting for kubelet to
    * update the mounted file. The watch is trusted only after the Secret's key has matched the mounted key once.
    */
-  function follow(initial: Uint8Array, onChange: (keyring: Keyring) => void): void {
+  function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return
-    const rotation = new KeyRotation(initial, time, (keyring, step) => {
+    const rotation = new GossipKeyRotation(initial, time, (keyring, step) => {
       log.info(rotationMessages[step], { op: "gossipKey" })
       onChange(keyring)
     })

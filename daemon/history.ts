@@ -6,21 +6,21 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
 import pkg from "../package.json" with { type: "json" }
 import type { ActorRef } from "../supervision/reference.ts"
-import type { System } from "../supervision/system.ts"
+import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { HistoryFileWriter } from "./history-files.ts"
-import { type HandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
+import { type HttpHandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
 import { exportHistoryMetrics } from "./metrics/components.ts"
-import { queryActor, replyTimeoutMs } from "./query-actor.ts"
+import { queryActor, actorReplyTimeoutMs } from "./query-actor.ts"
 
 const maxWaitSeconds = 20
 /** How long to wait for the shutdown entry to be recorded. It is short, to fit in the Pod's termination grace period. */
 const stoppingWithinMs = 200
 
 /** The daemon's access to its history, the record of past events that `troupe history` shows. */
-export interface DaemonHistory {
+export interface DaemonEventHistory {
   /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
@@ -41,11 +41,11 @@ interface Self {
  * Starts the history actor.
  * @throws {UserError} if `--history-entries` is too large.
  */
-export function startHistory(
-  system: System,
+export function startEventHistory(
+  system: ActorSystem,
   { flags, log }: Pick<DaemonContext, "flags" | "log">,
   { component, name }: Self,
-): DaemonHistory {
+): DaemonEventHistory {
   const maxEntries = flags.number("history-entries")
   if (maxEntries > 1_000_000) throw new UserError(`--history-entries must be at most 1000000, got ${maxEntries}`)
   if (maxEntries === 0) {
@@ -69,12 +69,12 @@ export function startHistory(
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
   system.send(historyRef, { kind: "entry", entry: started })
 
-  async function respond(parameters: URLSearchParams): Promise<HandlerResponse> {
+  async function respond(parameters: URLSearchParams): Promise<HttpHandlerResponse> {
     const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...query } = parsed
     const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({ kind: "read", query, waitMs, replyTo })
-    const page = await queryActor(system, historyRef, createRequest, waitMs + replyTimeoutMs)
+    const page = await queryActor(system, historyRef, createRequest, waitMs + actorReplyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })

@@ -1,4 +1,4 @@
-import type { Keyring } from "../cluster/messages.ts"
+import type { GossipKeyring } from "../cluster/messages.ts"
 import type { ClientClock } from "../kubernetes/client/time.ts"
 
 /**
@@ -13,17 +13,17 @@ const maxKeys = 4
 type RotationStep = "installed" | "primary" | "complete"
 
 /** Rotates the gossip key in memberlist's three steps: install the new key, make it the primary key, remove the old key. */
-export class KeyRotation {
+export class GossipKeyRotation {
   readonly #time: Pick<ClientClock, "after">
-  readonly #onChange: (keyring: Keyring, step: RotationStep) => void
+  readonly #onChange: (keyring: GossipKeyring, step: RotationStep) => void
   #target: Uint8Array
-  #keyring: Keyring
+  #keyring: GossipKeyring
   #timers: readonly (() => void)[] = []
 
   constructor(
     initial: Uint8Array,
     time: Pick<ClientClock, "after">,
-    onChange: (keyring: Keyring, step: RotationStep) => void,
+    onChange: (keyring: GossipKeyring, step: RotationStep) => void,
   ) {
     this.#target = initial
     this.#keyring = { active: [initial], retired: [] }
@@ -54,7 +54,7 @@ export class KeyRotation {
     for (const cancel of this.#timers) cancel()
   }
 
-  #publish(keyring: Keyring, step: RotationStep): void {
+  #publish(keyring: GossipKeyring, step: RotationStep): void {
     this.#keyring = keyring
     this.#onChange(keyring, step)
   }

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto"
 import os from "node:os"
 import type { ClusterApi } from "../config/cluster-api.ts"
 import { parseDurationMs } from "../common/duration.ts"
-import type { Cluster } from "../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { type Election, startLeaderElection } from "../kubernetes/client/lease.ts"
 import { checkLeasePermission } from "../kubernetes/client/lease-access.ts"
 import { sleep, systemClock } from "../kubernetes/client/time.ts"
@@ -16,7 +16,7 @@ const accessRetryMs = 2_000
 const maxAccessRetryMs = 60_000
 
 /** Runs leader election for this controller, and reports whether it is the leader or a standby. */
-export interface Leadership {
+export interface ControllerLeadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
@@ -40,10 +40,10 @@ interface LeadershipHandlers {
  * the controller runs without election until the right is granted.
  * @throws {UserError} if the lease duration is invalid.
  */
-export function createLeadership(
-  cluster: Cluster,
+export function createControllerLeadership(
+  cluster: ApiServerClient,
   { flags, namespace, log }: Pick<DaemonContext, "flags" | "namespace" | "log">,
-): Leadership {
+): ControllerLeadership {
   const isElectionEnabled = flags.boolean("leader-elect")
   const leaseDurationMs = parseLeaseDurationMs(flags.text("leader-elect-lease-duration"))
   const identity = `${flags.text("pod-name") || os.hostname()}_${randomBytes(4).toString("hex")}`
@@ -123,7 +123,7 @@ export function createLeadership(
 }
 
 /** Wraps the API so that the controller's writes are dropped unless it is the leader. */
-export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
+export function restrictWritesToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
     writeServiceStatus: async (write) =>
@@ -157,7 +157,7 @@ export function restrictToLeader(api: ClusterApi, isLeader: () => boolean): Clus
 }
 
 /** Checks access to the Lease. Retries until the API server responds. */
-async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
+async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
   for (let hasLogged = false; ; hasLogged = true) {
     const response = await checkLeasePermission(cluster, { namespace, name: leaseName }, signal)
     if (response.ok) return response.value
@@ -172,7 +172,7 @@ async function checkLeaseAccess(cluster: Cluster, namespace: string, signal: Abo
  * temporary, for example while the API server starts. If it were final, two controllers could keep running without leader
  * election and assign an address twice.
  */
-async function waitForLeaseAccess(cluster: Cluster, namespace: string, signal: AbortSignal, log: Log) {
+async function waitForLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
     await sleep(systemClock, waitMs, signal)
     if (!signal.aborted && (await checkLeaseAccess(cluster, namespace, signal, log)).isAllowed) return !signal.aborted

@@ -18,7 +18,7 @@ const maxListLength = 200
  * Creates a logger that writes JSON lines with MetalLB's keys (`level`, `ts`, `caller`, `msg`). Writes are synchronous,
  * so the last line before an exit is not lost.
  */
-export function createJsonLog(level: LogLevel, fd = 1): Log {
+export function createJsonLogger(level: LogLevel, fd = 1): Log {
   const createWriter =
     (at: "debug" | "info" | "warn" | "error"): Log["info"] =>
     (message, fields) => {

@@ -2,7 +2,7 @@ import { type SwimSettings, resolveSwimSettings } from "../cluster/swim/settings
 import { parseDurationMs } from "../common/duration.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
-export const memberlistFile = "/etc/metallb/memberlist/config.json"
+export const memberlistConfigPath = "/etc/metallb/memberlist/config.json"
 
 /** Maps the keys of MetalLB's memberlist file to gossip settings. `HandoffQueueDepth` and `QueueCheckInterval` are ignored. */
 const keys: Readonly<Record<string, { readonly field: keyof SwimSettings | undefined; readonly kind: Kind }>> = {

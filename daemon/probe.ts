@@ -1,15 +1,15 @@
 import type { ProbeReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ProbeTargets, ProbeName } from "../diagnosis/observations.ts"
+import type { ProbeRequestOptions, ProbeName } from "../diagnosis/observations.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import { type HttpHandler, jsonResponse, textResponse, type HandlerResponse } from "./http/serve.ts"
-import { exportProbeMetrics } from "./metrics/components.ts"
-import { RateWindow } from "../common/rate-window.ts"
+import { type HttpHandler, jsonResponse, textResponse, type HttpHandlerResponse } from "./http/serve.ts"
+import { exportProbeRequestMetrics } from "./metrics/components.ts"
+import { SlidingWindowRateLimiter } from "../common/rate-window.ts"
 
 type RunProbes = (
   service: string,
   probes: readonly ProbeName[],
-  targets: ProbeTargets,
+  targets: ProbeRequestOptions,
 ) => Promise<ProbeReply | undefined>
 
 const maxPerSecond = 10
@@ -35,11 +35,11 @@ type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service
  * Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. Probes send packets, so all clients share one rate
  * limit.
  */
-export class ProbeEndpoint {
+export class DiagnosticProbeHandler {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
   readonly #counts = new Map<Outcome, number>()
-  readonly #admitted = new RateWindow()
+  readonly #admitted = new SlidingWindowRateLimiter()
 
   constructor(runProbes: RunProbes, nowMs: () => number = () => performance.now()) {
     this.#runProbes = runProbes
@@ -63,7 +63,7 @@ export class ProbeEndpoint {
     if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
       return this.#refuse("too-many", 429, `this speaker accepts ${maxPerSecond} probe requests a second; try again`)
     }
-    const targets: ProbeTargets = omitUndefined({
+    const targets: ProbeRequestOptions = omitUndefined({
       leader: query.get("leader") ?? undefined,
       interfaces: query.get("interfaces")?.split(","),
       nextHop: query.get("nextHop") ?? undefined,
@@ -78,13 +78,13 @@ export class ProbeEndpoint {
   }
 
   metrics(to: MetricsExporter): void {
-    exportProbeMetrics(
+    exportProbeRequestMetrics(
       to,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )
   }
 
-  #refuse(outcome: Outcome, status: number, message: string): HandlerResponse {
+  #refuse(outcome: Outcome, status: number, message: string): HttpHandlerResponse {
     this.#count(outcome)
     return textResponse(message, status)
   }

@@ -1,25 +1,25 @@
 import fs from "node:fs"
 import { returnUnusedMemory } from "../io/unused-memory.ts"
-import type { AccessCheck } from "../kubernetes/client/access.ts"
-import type { System } from "../supervision/system.ts"
+import type { TokenAuthorizer } from "../kubernetes/client/access.ts"
+import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
 import type { DaemonContext } from "./context.ts"
-import { createActorsHandler, createKillHandler } from "./http/debug.ts"
+import { createActorTreeHandler, createKillActorHandler } from "./http/debug.ts"
 import { createHealthHandler } from "./http/health.ts"
-import { createMetricsHandler, openMetricsPort } from "./http/metrics-port.ts"
+import { createMetricsHandler, startMetricsServer } from "./http/metrics-port.ts"
 import { parseProfilingAddress, startProfiling } from "./http/profiling.ts"
 import { type HttpHandler, serveHttp } from "./http/serve.ts"
 import type { ShutdownCause } from "./signals.ts"
-import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { loadCluster } from "../kubernetes/client/load.ts"
+import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
+import { loadApiServerClient } from "../kubernetes/client/load.ts"
 
 /**
  * Creates the Kubernetes client from `--kubeconfig`.
  * @throws {UserError} if the kubeconfig is invalid.
  */
-export async function connectToCluster({ flags }: DaemonContext): Promise<Cluster> {
+export async function connectToCluster({ flags }: DaemonContext): Promise<ApiServerClient> {
   const kubeconfig = flags.text("kubeconfig")
-  const cluster = await loadCluster(kubeconfig === "" ? {} : { kubeconfig })
+  const cluster = await loadApiServerClient(kubeconfig === "" ? {} : { kubeconfig })
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
   return cluster.value
 }
@@ -27,14 +27,14 @@ export async function connectToCluster({ flags }: DaemonContext): Promise<Cluste
 /** The parts in which the controller and the speaker differ. */
 export interface DaemonRunOptions {
   readonly context: DaemonContext
-  readonly system: System
+  readonly system: ActorSystem
   /** Returns the reason why `/readyz` fails, or undefined if the daemon is ready. */
   readonly getNotReadyReason: () => string | undefined | Promise<string | undefined>
   /** Returns the response body of `/readyz` when the daemon is ready. Default: `ok`. */
   readonly getReadyText?: () => string
   readonly metrics: () => Promise<string>
   /** Authorizes requests to the metrics port. */
-  readonly access: AccessCheck
+  readonly access: TokenAuthorizer
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /**
@@ -49,7 +49,7 @@ export interface DaemonRunOptions {
 }
 
 /** Opens the remaining ports, and runs until a signal arrives or the root supervisor fails. Returns the exit code. */
-export async function runUntilStopped(options: DaemonRunOptions): Promise<number> {
+export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<number> {
   const { context, system } = options
   const { log } = context
   if (process.platform === "linux" && context.simulation === undefined) returnUnusedMemory()
@@ -71,7 +71,7 @@ export async function runUntilStopped(options: DaemonRunOptions): Promise<number
 function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   const { flags, log, tls, ports } = context
   const health = createHealthHandler(daemon.getNotReadyReason, daemon.getReadyText)
-  const debugHandlers = [...daemon.handlers, createActorsHandler(system)]
+  const debugHandlers = [...daemon.handlers, createActorTreeHandler(system)]
   const metrics = createMetricsHandler(daemon.metrics)
   context.setHealthHandlers([
     health,
@@ -83,7 +83,7 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
     const certDirectory = flags.text("metrics-cert-dir")
     const { access } = daemon
     const options = { host: "0.0.0.0", port, certDirectory, settings: tls, access, metrics, log }
-    const open = () => void ports.keepOpen("metrics", () => openMetricsPort(options))
+    const open = () => void ports.keepOpen("metrics", () => startMetricsServer(options))
     // Generating a self-signed certificate is CPU-intensive. If the Pod has a CPU limit, open the metrics port after startup,
     // so that it does not delay the first announcements.
     if (certDirectory === "" && hasCpuLimit()) runAfterStartup(open)
@@ -91,7 +91,10 @@ function openPorts({ context, system, ...daemon }: DaemonRunOptions): void {
   }
   const socket = flags.text("debug-socket")
   if (socket !== "") {
-    const mutatingHandlers = [...(daemon.socketHandlers ?? []), createKillHandler(system, flags.boolean("debug-kill"))]
+    const mutatingHandlers = [
+      ...(daemon.socketHandlers ?? []),
+      createKillActorHandler(system, flags.boolean("debug-kill")),
+    ]
     ports.keepOpen("debug", () => serveHttp({ socket }, [health, ...debugHandlers, metrics, ...mutatingHandlers]))
   }
   const pprofAddress = flags.text("pprof-bind-address")
@@ -133,7 +136,7 @@ const restrictToLocalClients =
   (request) =>
     request.isLocal ? handler(request) : undefined
 
-async function waitForFailure(system: System): Promise<ShutdownCause> {
+async function waitForFailure(system: ActorSystem): Promise<ShutdownCause> {
   const exit = await system.exited
   return { reason: `${exit.path}: ${exit.error ?? exit.reason}`, hasFailed: true }
 }

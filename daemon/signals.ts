@@ -15,7 +15,7 @@ const shutdownTimeoutMs = 15_000
  * Resolves on the first termination signal. Repeated signals are ignored for 15 s, so that they do not interrupt the
  * handover.
  */
-export function waitForSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
+export function waitForShutdownSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
   return new Promise((resolve) => {
     let firstMs: number | undefined
     for (const signal of ["SIGINT", "SIGQUIT", "SIGTERM"] as const) {

@@ -3,7 +3,7 @@ import { parse } from "yaml"
 import { compileInterfacePattern } from "../actors/layer2/selection.ts"
 import type { SwimSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
-import { memberlistFile, parseMemberlistSettings } from "./memberlist-file.ts"
+import { memberlistConfigPath, parseMemberlistSettings } from "./memberlist-file.ts"
 
 export const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
 
@@ -37,7 +37,7 @@ export function readExcludedInterfaces(file = excludedInterfacesFile): string | 
  * Reads MetalLB's memberlist file, which overrides `--ml-wan-config`. Returns undefined if it is missing.
  * @throws {UserError} if the file is invalid.
  */
-export function readMemberlistSettings(file = memberlistFile): SwimSettings | undefined {
+export function readMemberlistSettings(file = memberlistConfigPath): SwimSettings | undefined {
   const text = readIfExists(file)
   if (text === undefined) return undefined
   const settings = parseMemberlistSettings(text.toString("utf8"))

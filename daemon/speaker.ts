@@ -1,56 +1,56 @@
-import { minPacketsPerSecond } from "../actors/layer2/node-resources.ts"
-import { compileInterfacePattern, type InterfacePattern } from "../actors/layer2/selection.ts"
+import { minArpNdpRateLimit } from "../actors/layer2/node-resources.ts"
+import { compileInterfacePattern, type InterfacePatternField } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
-import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
 import type { ProbeReply } from "../actors/probe/messages.ts"
-import type { RoutesReport } from "../actors/session/messages.ts"
+import type { AdvertisedRoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
 import { resolveGossipConfig } from "../cluster/gossip-config.ts"
 import { nodeMetaVersion } from "../cluster/node-meta.ts"
-import { createDescriptorTable } from "../io/descriptors.ts"
+import { createFileDescriptorTable } from "../io/descriptors.ts"
 import { disableParallelGc } from "../io/priority.ts"
-import { createAccessCheck } from "../kubernetes/client/access.ts"
+import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { createRealEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
-import { createActorRef, startSystem } from "../supervision/system.ts"
-import type { FrrHost } from "../config/frr-host.ts"
+import { createActorRef, startActorSystem } from "../supervision/system.ts"
+import type { FrrBackendApi } from "../config/frr-host.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
-import type { ProbeThreadConfig } from "./threads/probe.ts"
+import type { DiagnosticProbeThreadConfig } from "./threads/probe.ts"
 import type { BfdThreadConfig } from "./threads/bfd.ts"
 import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
-import { createFrrReadiness } from "./frr/readiness.ts"
-import { createStepDownCounter, readStepDowns } from "./threads/real-time.ts"
-import { getThreadModule } from "./threads/thread.ts"
+import { createFrrReadinessCheck } from "./frr/readiness.ts"
+import { createRealTimeDemotionCounter, readRealTimeDemotions } from "./threads/real-time.ts"
+import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
-import { selectBgpBackend, connectFrrSidecar, createFrrEntry } from "./bgp-backend.ts"
+import { selectBgpBackend, connectFrrSidecar, createFrrThreadEntry } from "./bgp-backend.ts"
 import { checkMemoryLimit } from "./memory-limit.ts"
-import { exportCommonMetrics, exportEventMetrics, scrape } from "./metrics/metrics.ts"
+import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
-import { ProbeEndpoint } from "./probe.ts"
-import { openWitness } from "./witness/open.ts"
-import { runUntilStopped, connectToCluster } from "./run.ts"
+import { DiagnosticProbeHandler } from "./probe.ts"
+import { openSplitBrainWitness } from "./witness/open.ts"
+import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
 import { jsonResponse, textResponse } from "./http/serve.ts"
 import { requireDebugToken } from "./http/debug-access.ts"
-import { createCaptureHandler } from "./capture.ts"
-import { startHistory } from "./history.ts"
+import { createPacketCaptureHandler } from "./capture.ts"
+import { startEventHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
 import { exportSpeakerMetrics, listSpeakerWorkQueues } from "./metrics/speaker.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
-import { probeConfigMap } from "../config/address-probes.ts"
+import { addressProbeConfigMapName } from "../config/address-probes.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import type { AddressProbeThreadConfig } from "./threads/address-probe.ts"
-import { conflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
-import { exportRealtimeMetrics, exportGossipMetrics } from "./metrics/components.ts"
+import { addressConflictDetectorActor } from "../actors/address-probe/conflict-detector.ts"
+import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/components.ts"
 import { queryActor } from "./query-actor.ts"
 
 /**
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createStepDownCounter(), bfd: createStepDownCounter() }
+const stepDowns = { layer2: createRealTimeDemotionCounter(), bfd: createRealTimeDemotionCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -83,7 +83,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     log.info("when memberlist is disabled, the speaker pods must run on all nodes")
   }
   const cluster = await connectToCluster(context)
-  const witness = openWitness(flags, process.env)
+  const witness = openSplitBrainWitness(flags, process.env)
   // The gossip key may not be available yet. Only the gossip thread waits for it; the rest of the speaker starts now.
   const secret = gossip && loadGossipSecret(cluster, context)
   const gossipWithKey = secret === undefined ? gossip : secret.key.then((secretKey) => ({ ...gossip, secretKey }))
@@ -105,14 +105,14 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const frrK8sNamespace = flags.text("frrk8s-namespace")
   if (backend.kind !== "frr-k8s" && frrK8sNamespace !== "")
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
-  const system = startSystem({
+  const system = startActorSystem({
     name: "speaker",
     environment: context.simulation?.environment ?? createRealEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
-  const history = startHistory(system, context, { component: "speaker", name: nodeName })
-  const captureHandler = createCaptureHandler(system, {
+  const history = startEventHistory(system, context, { component: "speaker", name: nodeName })
+  const captureHandler = createPacketCaptureHandler(system, {
     isAllowed: flags.boolean("capture"),
     gossip: gossip && { address: gossip.bindAddress, port: gossip.bindPort },
     logLevel: context.logLevel,
@@ -139,9 +139,9 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   })
   const entries = context.simulation?.inlineThreads(config.threads) ?? config.threads
   system.spawn({ id: "speaker", actor: speakerActor, config: { ...config, threads: entries } })
-  const store = openConfigMapStore(cluster, namespace, probeConfigMap, log)
+  const store = openConfigMapStore(cluster, namespace, addressProbeConfigMapName, log)
   const detector = context.simulation
-    ? ({ kind: "inline", actor: conflictDetectorActor, config: {} } as const)
+    ? ({ kind: "inline", actor: addressConflictDetectorActor, config: {} } as const)
     : configureDetectorThread(context.logLevel)
   system.spawn({ id: "address-probe", actor: addressProbeActor, config: { nodeName, api, store, detector } })
   const speaker = createActorRef<SpeakerMessage>("/speaker")
@@ -150,22 +150,22 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   secret?.follow((keyring) => system.send(speaker, { kind: "keyring", keyring }))
   let isSynced = false
   let isConfigured = false
-  const queryStatus = async (query: StatusQuery = { services: "none" }) => {
+  const queryStatus = async (query: SpeakerStatusQuery = { services: "none" }) => {
     const reply = await querySpeaker<SpeakerStatus>((replyTo) => ({ kind: "status", query, replyTo }))
     isSynced ||= reply?.synced ?? false
     isConfigured ||= reply?.configuration.loaded ?? false
     return reply
   }
-  const frrReadiness = frr && createFrrReadiness(systemClock)
+  const frrReadiness = frr && createFrrReadinessCheck(systemClock)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
-  const probeEndpoint = new ProbeEndpoint((service, probeNames, targets) =>
+  const probeEndpoint = new DiagnosticProbeHandler((service, probeNames, targets) =>
     querySpeaker<ProbeReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
   )
   try {
-    return await runUntilStopped({
+    return await runDaemonUntilStopped({
       context,
       system,
       getNotReadyReason: async () => {
@@ -179,8 +179,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
       },
       metrics: () =>
-        scrape(async (to) => {
-          exportCommonMetrics(to, system, cluster)
+        scrapeMetrics(async (to) => {
+          exportCommonDaemonMetrics(to, system, cluster)
           context.ports.exportMetrics(to)
           probeEndpoint.metrics(to)
           await history.exportMetrics(to)
@@ -192,9 +192,9 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
               await querySpeaker<GossipCounters>((replyTo) => ({ kind: "gossip-counters", replyTo })),
             )
           }
-          exportRealtimeMetrics(
+          exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readStepDowns(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimeDemotions(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
@@ -203,9 +203,9 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
             toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
           ])
-          exportEventMetrics(to, api.eventCounts())
+          exportKubernetesEventMetrics(to, api.eventCounts())
         }),
-      access: createAccessCheck({ cluster, nonResourceURL: "/metrics" }),
+      access: createTokenAuthorizer({ cluster, nonResourceURL: "/metrics" }),
       guards: [requireDebugToken(cluster, namespace)],
       handlers: [
         async ({ path, query }) =>
@@ -213,7 +213,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         async ({ path, query }) => {
           if (path !== "/debug/bgp/routes") return undefined
           const name = query.get("peer") ?? ""
-          const routes = await querySpeaker<RoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
+          const routes = await querySpeaker<AdvertisedRoutesReport>((replyTo) => ({ kind: "routes", name, replyTo }))
           return jsonResponse(routes ?? null)
         },
         createDrainStatusHandler(queryDrainStatus),
@@ -261,27 +261,27 @@ function parseConflictPolicy(text: string): "defend" | "cease" {
   throw new UserError(`--layer2-conflicts must be defend or cease, got ${JSON.stringify(text)}`)
 }
 
-const createThreadEntry = (name: Parameters<typeof getThreadModule>[0], config: unknown) =>
-  ({ kind: "module", url: getThreadModule(name), config }) as const
+const createThreadEntry = (name: Parameters<typeof getThreadModuleUrl>[0], config: unknown) =>
+  ({ kind: "module", url: getThreadModuleUrl(name), config }) as const
 
 const configureDetectorThread = (logLevel: LogLevel) =>
   createThreadEntry(
     "address-probe",
     omitUndefined<AddressProbeThreadConfig>({
       logLevel,
-      descriptors: createDescriptorTable(),
+      descriptors: createFileDescriptorTable(),
       excludeInterfaces: readExcludedInterfaces(),
     }),
   )
 
 /** Returns the definitions of the BGP and BFD threads. In FRR mode there is no BFD thread, because FRR runs BFD itself. */
 function configureBgpThreads(
-  frr: FrrHost | undefined,
+  frr: FrrBackendApi | undefined,
   logLevel: LogLevel,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (frr !== undefined) return { bgp: createFrrEntry(frr) }
+  if (frr !== undefined) return { bgp: createFrrThreadEntry(frr) }
   const bgp: BgpThreadConfig = { logLevel }
-  const bfd: BfdThreadConfig = { logLevel, descriptors: createDescriptorTable(), stepDowns: stepDowns.bfd }
+  const bfd: BfdThreadConfig = { logLevel, descriptors: createFileDescriptorTable(), stepDowns: stepDowns.bfd }
   return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }
 }
 
@@ -291,13 +291,13 @@ function configureThreads(
 ): Omit<SpeakerConfig["threads"], "gossip" | "bgp" | "bfd"> {
   const excludeInterfaces = readExcludedInterfaces()
   const packetLimit = flags.number("layer2-max-packets-per-second")
-  if (packetLimit !== 0 && packetLimit < minPacketsPerSecond)
+  if (packetLimit !== 0 && packetLimit < minArpNdpRateLimit)
     throw new UserError(
-      `--layer2-max-packets-per-second must be 0 or at least ${minPacketsPerSecond}, not ${packetLimit}`,
+      `--layer2-max-packets-per-second must be 0 or at least ${minArpNdpRateLimit}, not ${packetLimit}`,
     )
   const layer2: Layer2ThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createDescriptorTable(),
+    descriptors: createFileDescriptorTable(),
     stepDowns: stepDowns.layer2,
     excludeInterfaces,
     repeatSeconds: flags.number("layer2-repeat-seconds") || undefined,
@@ -305,16 +305,16 @@ function configureThreads(
     promiscuousInterfaces: readInterfacePattern(flags, "layer2-promiscuous", "promiscuousInterfaces"),
     allMulticastInterfaces: readInterfacePattern(flags, "layer2-allmulti", "allMulticastInterfaces"),
   })
-  const observer: ProbeThreadConfig = omitUndefined({
+  const observer: DiagnosticProbeThreadConfig = omitUndefined({
     logLevel,
-    descriptors: createDescriptorTable(),
+    descriptors: createFileDescriptorTable(),
     excludeInterfaces,
   })
   return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }
 }
 
 /** Validates an interface pattern. An empty pattern matches nothing. */
-function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePattern): string {
+function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePatternField): string {
   const pattern = flags.text(flag)
   const compiled = compileInterfacePattern(field, pattern)
   if (!compiled.ok) throw new UserError(`${flag}: ${compiled.error.message}`)
@@ -347,7 +347,7 @@ function configureGossip(flags: FlagValues, nodeName: string, logLevel: LogLevel
   return config
 }
 
-const parseStatusQuery = (query: URLSearchParams): StatusQuery =>
+const parseStatusQuery = (query: URLSearchParams): SpeakerStatusQuery =>
   omitUndefined({
     service: query.get("service") ?? undefined,
     services: (["none", "announced", "all"] as const).find((choice) => choice === query.get("services")),

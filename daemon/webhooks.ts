@@ -1,16 +1,16 @@
 import { setTimeout } from "node:timers/promises"
-import type { KeyPair } from "../kubernetes/certificates/certificates.ts"
+import type { CertificateWithKey } from "../kubernetes/certificates/certificates.ts"
 import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
-import type { Cluster } from "../kubernetes/client/cluster.ts"
-import { createWebhooks } from "../kubernetes/webhooks/handler.ts"
+import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
+import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
 import type { FlagValues } from "./flags/parse.ts"
 import type { DaemonContext } from "./context.ts"
 import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
-import type { HttpPort } from "./http/ports.ts"
-import { type RequestHead, serveHttp } from "./http/serve.ts"
+import type { RetryingHttpListener } from "./http/ports.ts"
+import { type HttpRequestHead, serveHttp } from "./http/serve.ts"
 import { type InstrumentedWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
 import { type WorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { exportWebhookOutcomeMetrics } from "./metrics/components.ts"
@@ -55,7 +55,7 @@ const bodyBudgetBytes = 2 * bodyLimitBytes
  */
 export function startWebhooks(
   mode: WebhookMode,
-  cluster: Cluster,
+  cluster: ApiServerClient,
   context: Pick<DaemonContext, "flags" | "namespace" | "tls" | "ports" | "log">,
 ): WebhookServer | undefined {
   const { flags, namespace, log } = context
@@ -70,8 +70,8 @@ export function startWebhooks(
   }
   const bgpType = process.env["METALLB_BGP_TYPE"]
   const bgpMode = bgpType === "frr" || bgpType === "frr-k8s" ? bgpType : "native"
-  const handlers = createWebhooks({ cluster, namespace, mode: bgpMode, log })
-  const toWebhookHead = ({ method, path, header }: RequestHead) => ({
+  const handlers = createWebhookHandler({ cluster, namespace, mode: bgpMode, log })
+  const toWebhookHead = ({ method, path, header }: HttpRequestHead) => ({
     method,
     path,
     contentType: header("content-type"),
@@ -99,7 +99,13 @@ export function startWebhooks(
   }
 }
 
-function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, use: (pair: KeyPair) => void, log: Log) {
+function startRotation(
+  cluster: ApiServerClient,
+  flags: FlagValues,
+  namespace: string,
+  use: (pair: CertificateWithKey) => void,
+  log: Log,
+) {
   log.info("setting up cert rotation", { op: "startup", action: "setting up cert rotation" })
   return rotateCertificates({
     cluster,
@@ -115,11 +121,11 @@ function startRotation(cluster: Cluster, flags: FlagValues, namespace: string, u
 function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
   { handler, refuse }: InstrumentedWebhooks,
-): (pair: KeyPair) => void {
+): (pair: CertificateWithKey) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }
-  let newest: KeyPair
-  let port: HttpPort | undefined
+  let newest: CertificateWithKey
+  let port: RetryingHttpListener | undefined
   const open = () =>
     serveHttp({ ...at, tls: { settings, pair: newest, http2: flags.boolean("webhook-http2") } }, [handler])
   return (pair) => {

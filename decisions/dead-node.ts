@@ -1,15 +1,15 @@
-import type { NodeSilence } from "../cluster/node-watch/watch.ts"
+import type { SilentNodesResult } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
 /** The input of `decideDeadNode`. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
-  readonly reports: ReadonlyMap<string, NodeSilence>
+  readonly reports: ReadonlyMap<string, SilentNodesResult>
   /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
-  readonly nodes: ReadonlyMap<string, DeadNodeCandidate>
+  readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
   /** The result of this controller's own probe. It guards against stale reports after a network partition. */
@@ -22,7 +22,7 @@ export interface DeadNodeEvidence {
 }
 
 /** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
-export interface DeadNodeCandidate {
+export interface KubernetesNodeStatus {
   /** True if Kubernetes has marked the node as not ready or unreachable. */
   readonly isNotReady: boolean
   readonly isCordoned: boolean

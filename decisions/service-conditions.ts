@@ -1,17 +1,17 @@
 import { apiGroup } from "../common/api-group.ts"
-import type { FindingReason, ServiceFinding } from "../config/cluster-api.ts"
+import type { ServiceProblemReason, DetectedServiceProblem } from "../config/cluster-api.ts"
 import type { ServiceCondition } from "../config/facts.ts"
 
 /** Defines a Service condition that the controller sets when speakers report certain problems. */
 export interface ServiceConditionDefinition {
   /** The `type` of the entry in `status.conditions`. */
   readonly type: string
-  readonly reasons: readonly FindingReason[]
+  readonly reasons: readonly ServiceProblemReason[]
   /**
    * Reasons that describe the problem more precisely than `reasons`. They cannot set the condition by themselves, but replace its
    * reason and message once it is set.
    */
-  readonly detailedReasons?: readonly FindingReason[]
+  readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The status that the condition gets while a speaker reports a finding with one of `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
@@ -47,7 +47,7 @@ export const reachableCondition: ServiceConditionDefinition = {
 }
 
 /** One speaker's finding about a Service. */
-export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message" | "nodes"> {
+export interface SpeakerFinding extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
    * True if the finding was reported after this controller started. An older finding may come from a node that no longer exists,
    * so it can keep an existing condition set, but cannot set a new one.
@@ -56,7 +56,7 @@ export interface SpeakerFinding extends Pick<ServiceFinding, "reason" | "message
 }
 
 /** Computes a Service condition from the speakers' findings. Returns undefined if the `present` condition needs no update. */
-export function decideCondition(
+export function decideServiceCondition(
   { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   present: ServiceCondition | undefined,
   all: readonly SpeakerFinding[],

@@ -42,7 +42,7 @@ export function toRolesTemplate(yaml: string): string {
  * Generates the chart template with the RBAC rules that `--dead-node-endpoints=fence` needs. The rules are rendered only with
  * that setting, and the admission policy whenever the cluster supports it.
  */
-export function toFenceRbacTemplate(yaml: string): string {
+export function toDeadNodeFencingRbacTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     renameRole(document)
     label(document)

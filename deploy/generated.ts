@@ -1,4 +1,4 @@
-import { buildDashboard } from "./grafana/dashboard.ts"
+import { buildGrafanaDashboard } from "./grafana/dashboard.ts"
 import { readFileSync } from "node:fs"
 import { stringify } from "yaml"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
@@ -6,18 +6,18 @@ import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
   toCrdTemplate,
   toExcludeInterfacesTemplate,
-  toFenceRbacTemplate,
+  toDeadNodeFencingRbacTemplate,
   toRolesTemplate,
   toWebhooksTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
-import { placeholderRepository } from "./image/repository.ts"
-import { renderValuesPage } from "./values-page.ts"
-import { buildValueKeyTree, buildValuesSchema } from "./values-schema.ts"
+import { placeholderImageRepository } from "./image/repository.ts"
+import { renderHelmValuesPage } from "./values-page.ts"
+import { buildHelmValueKeyTree, buildHelmValuesSchema } from "./values-schema.ts"
 import { renderMetricsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
-export function generateFiles(): ReadonlyMap<string, string> {
+export function generateDeployFiles(): ReadonlyMap<string, string> {
   const files = new Map<string, string>()
   const readSource = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8")
   for (const definition of customResourceDefinitions) {
@@ -26,16 +26,16 @@ export function generateFiles(): ReadonlyMap<string, string> {
     files.set(`chart/templates/definitions/${plural}.yaml`, toCrdTemplate(formatCrdYaml(definition)))
   }
   files.set("kustomization.yaml", renderKustomization())
-  files.set("chart/files/dashboard.json", `${JSON.stringify(buildDashboard(), null, 2)}\n`)
+  files.set("chart/files/dashboard.json", `${JSON.stringify(buildGrafanaDashboard(), null, 2)}\n`)
   files.set("chart/files/frr-reloader.sh", readSource("../daemon/frr/frr-reloader.sh"))
   files.set("chart/Chart.yaml", renderChartYaml())
-  const schema = buildValuesSchema(readSource("chart/values.yaml"))
+  const schema = buildHelmValuesSchema(readSource("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
-  files.set("chart/files/known-keys.json", `${JSON.stringify(buildValueKeyTree(schema), null, 2)}\n`)
+  files.set("chart/files/known-keys.json", `${JSON.stringify(buildHelmValueKeyTree(schema), null, 2)}\n`)
   files.set("../docs/metrics.md", renderMetricsPage())
-  files.set("../docs/values.md", renderValuesPage(readSource("chart/values.yaml")))
+  files.set("../docs/values.md", renderHelmValuesPage(readSource("chart/values.yaml")))
   files.set("chart/templates/roles.yaml", toRolesTemplate(readSource("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", toFenceRbacTemplate(readSource("fence-dead-nodes.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toDeadNodeFencingRbacTemplate(readSource("fence-dead-nodes.yaml")))
   files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
   files.set(
     "chart/templates/exclude-interfaces.yaml",
@@ -62,7 +62,7 @@ function renderKustomization(): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 images:
-  - name: ${placeholderRepository}
+  - name: ${placeholderImageRepository}
     newTag: ${pkg.version}
 resources:
 ${resources.map((file) => `  - ${file}\n`).join("")}`

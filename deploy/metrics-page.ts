@@ -1,15 +1,19 @@
 import { exportDeadNodeMetrics } from "../daemon/dead-nodes.ts"
-import { HttpPorts } from "../daemon/http/ports.ts"
+import { HttpListenerSet } from "../daemon/http/ports.ts"
 import {
   exportHistoryMetrics,
-  exportProbeMetrics,
-  exportRealtimeMetrics,
+  exportProbeRequestMetrics,
+  exportThreadPriorityMetrics,
   exportWebhookOutcomeMetrics,
   exportGossipMetrics,
 } from "../daemon/metrics/components.ts"
 import { exportControllerMetrics, exportLeaderMetrics } from "../daemon/metrics/controller.ts"
 import type { MetricsExporter } from "../daemon/metrics/exporter.ts"
-import { exportClientMetrics, exportCommonMetrics, exportEventMetrics } from "../daemon/metrics/metrics.ts"
+import {
+  exportK8sClientMetrics,
+  exportCommonDaemonMetrics,
+  exportKubernetesEventMetrics,
+} from "../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
 import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
 import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
@@ -27,10 +31,15 @@ const stub = new Proxy(() => {}, {
 }) as never
 
 function exportShared(to: MetricsExporter): void {
-  exportCommonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
-  for (const exportTo of [exportClientMetrics, exportEventMetrics, exportHistoryMetrics, exportWorkQueueMetrics])
+  exportCommonDaemonMetrics(to, stub, { server: "https://kubernetes", counters: () => [] })
+  for (const exportTo of [
+    exportK8sClientMetrics,
+    exportKubernetesEventMetrics,
+    exportHistoryMetrics,
+    exportWorkQueueMetrics,
+  ])
     exportTo(to, stub)
-  new HttpPorts(stub).exportMetrics(to)
+  new HttpListenerSet(stub).exportMetrics(to)
 }
 
 function exportController(to: MetricsExporter): void {
@@ -45,7 +54,12 @@ function exportController(to: MetricsExporter): void {
 }
 
 function exportSpeaker(to: MetricsExporter): void {
-  for (const exportTo of [exportSpeakerMetrics, exportGossipMetrics, exportProbeMetrics, exportRealtimeMetrics])
+  for (const exportTo of [
+    exportSpeakerMetrics,
+    exportGossipMetrics,
+    exportProbeRequestMetrics,
+    exportThreadPriorityMetrics,
+  ])
     exportTo(to, stub)
 }
 

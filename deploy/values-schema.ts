@@ -10,7 +10,7 @@ type Schema = Readonly<Record<string, unknown>>
  * MetalLB's chart, and `NOTES.txt` lists them.
  * @throws {Error} if the file is not a map, or a key has no default.
  */
-export function buildValuesSchema(valuesYaml: string): Schema {
+export function buildHelmValuesSchema(valuesYaml: string): Schema {
   const root = parseDocument(valuesYaml).contents
   if (!isMap(root)) throw new Error("values.yaml is not a map")
   const { properties } = buildObjectSchema(root, [], { global: anything })
@@ -26,10 +26,10 @@ export function buildValuesSchema(valuesYaml: string): Schema {
  * Returns the keys of the values schema as a tree whose leaves are `true`. Helm templates need this copy, because they cannot
  * read values.schema.json.
  */
-export function buildValueKeyTree({ properties }: Schema): unknown {
+export function buildHelmValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
-    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildValueKeyTree(inner)]),
+    Object.entries(properties as Record<string, Schema>).map(([key, inner]) => [key, buildHelmValueKeyTree(inner)]),
   )
 }
 

@@ -1,33 +1,33 @@
 import path from "node:path"
-import { lockLab, unlockLab } from "../lab/lock.ts"
+import { lockLab, cleanUpAndUnlockLab } from "../lab/lock.ts"
 import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
-import { type ProcessTable, type Program, createProcessTable } from "../lab/processes.ts"
-import { defineRouterProgram } from "../lab/router.ts"
-import { type RunResult, runProgram, createCleanup } from "../lab/run.ts"
+import { type ProcessSupervisor, type SupervisedProgram, createProcessSupervisor } from "../lab/processes.ts"
+import { defineBirdProgram } from "../lab/router.ts"
+import { type ProgramRunResult, runProgram, createCleanupFunction } from "../lab/run.ts"
 import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
-import { getProgramPath, areProgramsBuilt } from "./programs/build.ts"
-import { type AdminClient, createAdminClient, succeeds } from "./administrator.ts"
+import { getClusterBinaryPath, areClusterBinariesBuilt } from "./programs/build.ts"
+import { type ClusterAdminClient, createClusterAdminClient, didCommandSucceed } from "./administrator.ts"
 import { kubeProxyRoleBinding, startControlPlane } from "./control-plane.ts"
-import { startNamespaceProxy } from "./proxy.ts"
-import { writeImages } from "./images.ts"
-import { type ClusterLayout, createClusterLayout, type NodeHost } from "./layout.ts"
+import { startNetworkNamespaceProxy } from "./proxy.ts"
+import { writeImageArchives } from "./images.ts"
+import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
-import { findInitProcess, defineNodeProgram, removeCgroups } from "./node.ts"
-import { resetNetworkState, routeApiTraffic } from "./stacked.ts"
+import { findNodeInitPid, prepareNodeProcess, removeNodeCgroups } from "./node.ts"
+import { resetNetworkState, routeClientToApiServer } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
-export interface DevCluster extends AdminClient {
-  readonly layout: ClusterLayout
+export interface DevCluster extends ClusterAdminClient {
+  readonly layout: DevClusterLayout
   /** Path of the administrator's kubeconfig. It works outside the namespaces. */
   readonly kubeconfig: string
-  readonly processes: ProcessTable
+  readonly processes: ProcessSupervisor
   /** Node names by MAC address. */
   readonly macs: ReadonlyMap<string, string>
   /** Runs a program inside a node, as a shell on that machine would. */
-  inNode(node: string, command: string, args: readonly string[]): Promise<RunResult>
+  inNode(node: string, command: string, args: readonly string[]): Promise<ProgramRunResult>
   /** Returns the programs of the control plane that run on a host. */
-  listControlPlanePrograms(host: string): readonly Program[]
+  listControlPlanePrograms(host: string): readonly SupervisedProgram[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
   /** Boots the node with empty disks. Only etcd keeps its data. */
@@ -45,7 +45,7 @@ export interface DevClusterOptions {
   readonly frr?: boolean
   /** Receives progress messages. */
   readonly onProgress?: (line: string) => void
-  /** Aborts the startup. `startCluster` then cleans up, and throws the error "interrupted". */
+  /** Aborts the startup. `startDevCluster` then cleans up, and throws the error "interrupted". */
   readonly stopped?: AbortSignal
 }
 
@@ -53,45 +53,46 @@ export interface DevClusterOptions {
  * Starts a cluster and waits until its nodes are Ready.
  * @throws {UserError} if a step fails, after cleaning up.
  */
-export async function startCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
+export async function startDevCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
-  if (!areProgramsBuilt()) onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
-  const programs = path.dirname(await awaitUnlessStopped(getProgramPath("kubelet")))
-  const layout = createClusterLayout(name, nodes)
+  if (!areClusterBinariesBuilt())
+    onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
+  const programs = path.dirname(await awaitUnlessStopped(getClusterBinaryPath("kubelet")))
+  const layout = createDevClusterLayout(name, nodes)
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [
     async () => {
-      await unlockLab(layout)
-      removeCgroups(layout)
+      await cleanUpAndUnlockLab(layout)
+      removeNodeCgroups(layout)
     },
   ]
-  const stop = createCleanup(undo)
+  const stop = createCleanupFunction(undo)
   try {
-    removeCgroups(layout)
+    removeNodeCgroups(layout)
     await buildClusterNetwork(layout)
     onProgress("created the switch, the client and the router")
 
-    const processes = createProcessTable(layout.directory, {
+    const processes = createProcessSupervisor(layout.directory, {
       exited: (name, exitStatus) => onProgress(`${name} exited (${exitStatus}) and is being restarted`),
     })
     undo.push(() => processes.stopAll())
-    const proxy = await startNamespaceProxy(layout.controlPlane.namespace)
+    const proxy = await startNetworkNamespaceProxy(layout.controlPlane.namespace)
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)
-    processes.start(defineRouterProgram(layout))
+    processes.start(defineBirdProgram(layout))
 
     const images = `${layout.directory}/images`
-    await awaitUnlessStopped(writeImages(images, { hasFrr: options.frr === true }))
+    await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
     onProgress("built the Troupe and pause images")
-    const boot = (host: NodeHost) => processes.start(defineNodeProgram(layout, host, programs, images))
+    const boot = (host: DevClusterNode) => processes.start(prepareNodeProcess(layout, host, programs, images))
     layout.nodes.forEach(boot)
 
     const kubeconfig = getKubeconfigPath(layout)
-    const admin = createAdminClient(kubeconfig)
+    const admin = createClusterAdminClient(kubeconfig)
     await awaitUnlessStopped(
-      pollUntil("the API server", 120_000, () => succeeds(admin.kubectl(["get", "--raw=/readyz"])), 500),
+      pollUntil("the API server", 120_000, () => didCommandSucceed(admin.kubectl(["get", "--raw=/readyz"])), 500),
     )
     onProgress("the API server answers")
     controlPlane.startControllers()
@@ -102,7 +103,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       pollUntil(
         `${host} to be Ready`,
         180_000,
-        () => succeeds(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
+        () => didCommandSucceed(admin.kubectl(["wait", "--for=condition=Ready", `node/${host}`, "--timeout=5s"])),
         500,
       )
     const readLeaseRenewTime = (host: string): Promise<string> =>
@@ -116,7 +117,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
       macs: await readNodeMacs(layout),
       ...admin,
       async inNode(host, command, args) {
-        const first = findInitProcess(processes.pid(host))
+        const first = findNodeInitPid(processes.pid(host))
         if (first === undefined) return { code: 127, out: "", error: `${host} is not running` }
         return runProgram("nsenter", ["--target", String(first), "--all", "--", command, ...args], {
           timeoutMs: 60_000,
@@ -130,7 +131,7 @@ export async function startCluster(options: DevClusterOptions = {}): Promise<Dev
         const survivor = layout.nodes.find(({ name }) => processes.isRunning(`${name}-kube-apiserver`))
         if (survivor === undefined) return
         for (const client of [layout.controlPlane, ...layout.nodes.slice(3)])
-          await routeApiTraffic(layout, client, survivor)
+          await routeClientToApiServer(layout, client, survivor)
       },
       async powerOn(host) {
         const bootedMs = Date.now()

@@ -6,13 +6,19 @@ import { runUnattendedScenario } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { systemNamespace } from "../lab/objects.ts"
 import { awaitUnlessAborted } from "../lab/wait.ts"
-import { parseKeys } from "../ui/terminal/terminal.ts"
-import { getProgramPath } from "./programs/build.ts"
-import { type DevCluster, startCluster } from "./cluster.ts"
+import { parseKeyPresses } from "../ui/terminal/terminal.ts"
+import { getClusterBinaryPath } from "./programs/build.ts"
+import { type DevCluster, startDevCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
-import { findMissingRequirements } from "./requirements.ts"
+import { findMissingDevClusterRequirements } from "./requirements.ts"
 import { stackedControlPlanePackages } from "./stacked.ts"
-import { addClusterService, buildDemoDeployment, configureCluster, installTroupe, speakerDaemonSet } from "./troupe.ts"
+import {
+  createDemoService,
+  buildDemoDeployment,
+  applyLabConfiguration,
+  installTroupe,
+  speakerDaemonSet,
+} from "./troupe.ts"
 
 interface Options {
   readonly name: string
@@ -32,7 +38,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await findMissingRequirements(stacked ? stackedControlPlanePackages : {})
+  const missing = await findMissingDevClusterRequirements(stacked ? stackedControlPlanePackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -41,7 +47,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
   const report = (line: string) =>
     console.log(`${((performance.now() - startMs) / 1000).toFixed(2).padStart(7)} s  ${line}`)
   try {
-    const cluster = await startCluster({
+    const cluster = await startDevCluster({
       name,
       nodes: Number(nodes),
       stacked,
@@ -70,7 +76,7 @@ async function provision(cluster: DevCluster, report: (line: string) => void): P
   await installTroupe(cluster)
   report("Troupe is installed: a controller, and a speaker on each node")
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
-  await configureCluster(cluster)
+  await applyLabConfiguration(cluster)
   await cluster.kubectl(["rollout", "status", "deployment/hello", "--timeout=60s"], { timeoutMs: 60_000 })
   report("created the pools, the BGP peer, and a web server on each node")
 }
@@ -86,7 +92,7 @@ async function runInteractively(
   if (shouldInstall) {
     const web = await awaitUnlessAborted(
       stopped.signal,
-      provision(cluster, report).then(() => addClusterService(cluster, "web")),
+      provision(cluster, report).then(() => createDemoService(cluster, "web")),
     )
     console.log(formatHints(cluster, web))
     if (process.stdin.isTTY) {
@@ -117,7 +123,7 @@ function listenToKeys(keys: Keys, report: (line: string) => void, quit: () => vo
       )
   process.stdin.setRawMode(true).resume()
   process.stdin.on("data", (data) => {
-    for (const key of parseKeys(String(data))) {
+    for (const key of parseKeyPresses(String(data))) {
       if (key === "q" || key === "interrupt") return quit()
       const action = keys[key]
       if (action) last = last.then(() => reportResult(action()))
@@ -159,7 +165,7 @@ keys  o  power off the node that announces ${ipv4}
 async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<string> {
   return `
 export KUBECONFIG=${kubeconfig}
-export PATH=$PATH:${path.dirname(await getProgramPath("helm"))}
+export PATH=$PATH:${path.dirname(await getClusterBinaryPath("helm"))}
 
 install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free

@@ -1,25 +1,35 @@
 import fs from "node:fs"
 import path from "node:path"
-import { type Host, getKubeconfigPath } from "../lab/layout.ts"
-import type { ProcessTable, Program } from "../lab/processes.ts"
-import { adminUser, buildServerArguments, writeCredentials, writeKubeconfig } from "./programs/api-server.ts"
-import { getProgramPath } from "./programs/build.ts"
-import type { ClusterLayout, NodeHost } from "./layout.ts"
+import { type LabHost, getKubeconfigPath } from "../lab/layout.ts"
+import type { ProcessSupervisor, SupervisedProgram } from "../lab/processes.ts"
+import {
+  adminUser,
+  buildApiServerArguments,
+  writeApiServerCredentials,
+  writeKubeconfig,
+} from "./programs/api-server.ts"
+import { getClusterBinaryPath } from "./programs/build.ts"
+import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
-import { apiPort, buildEtcdArguments, routeApiTraffic, writeSharedCertificate } from "./stacked.ts"
+import {
+  apiServerPort,
+  buildEtcdArguments,
+  routeClientToApiServer,
+  writeSharedApiServerCertificate,
+} from "./stacked.ts"
 
 const proxyUser = "system:kube-proxy"
 const managerUser = "system:kube-controller-manager"
 const schedulerUser = "system:kube-scheduler"
-const getNodeUser = (node: NodeHost): string => `system:node:${node.name}`
+const getNodeUser = (node: DevClusterNode): string => `system:node:${node.name}`
 
 export interface ControlPlane {
   /** Where the API server listens, as seen from the hosts of the cluster. */
   readonly server: { readonly host: string; readonly port: number }
   /** Returns the control plane's programs on a host. In a stacked cluster they are named like `node-1-etcd`. */
-  listPrograms(host: string): readonly Program[]
+  listPrograms(host: string): readonly SupervisedProgram[]
   /** Writes a node's kubeconfigs, which starts its kubelet and kube-proxy. */
-  writeNodeKubeconfigs(node: NodeHost): void
+  writeNodeKubeconfigs(node: DevClusterNode): void
   /** Starts kube-controller-manager and kube-scheduler. Call it when the API server is ready. */
   startControllers(): void
 }
@@ -29,22 +39,22 @@ export interface ControlPlane {
  * `localPort` is where programs outside the namespaces reach the API server.
  */
 export async function startControlPlane(
-  cluster: ClusterLayout,
-  processes: ProcessTable,
+  cluster: DevClusterLayout,
+  processes: ProcessSupervisor,
   localPort: number,
   isStacked: boolean,
 ): Promise<ControlPlane> {
   const { address } = cluster.controlPlane
-  const hosts: readonly Host[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
+  const hosts: readonly LabHost[] = isStacked ? cluster.nodes.slice(0, 3) : [cluster.controlPlane]
   const directory = `${cluster.directory}/control-plane`
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
-  const tokens = writeCredentials(directory, [
+  const tokens = writeApiServerCredentials(directory, [
     adminUser,
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
     ...cluster.nodes.map((node) => ({ name: getNodeUser(node), group: "system:nodes" })),
   ])
-  const writeUserKubeconfig = (file: string, user: string, server = `https://${address}:${apiPort}`): string => {
+  const writeUserKubeconfig = (file: string, user: string, server = `https://${address}:${apiServerPort}`): string => {
     writeKubeconfig(file, server, authority, tokens.get(user) ?? "")
     return `--kubeconfig=${file}`
   }
@@ -52,13 +62,13 @@ export async function startControlPlane(
   writeUserKubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
-    await writeSharedCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
+    await writeSharedApiServerCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
     for (const [i, host] of [...cluster.nodes, cluster.controlPlane].entries())
-      await routeApiTraffic(cluster, host, hosts[i % hosts.length] ?? host)
+      await routeClientToApiServer(cluster, host, hosts[i % hosts.length] ?? host)
   }
 
-  const binaries = path.dirname(await getProgramPath("kube-apiserver"))
-  const defineProgram = (host: Host, name: string, args: readonly string[]): Program => {
+  const binaries = path.dirname(await getClusterBinaryPath("kube-apiserver"))
+  const defineProgram = (host: LabHost, name: string, args: readonly string[]): SupervisedProgram => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
     const command = withParentDeathSignal("unshare", [
@@ -68,7 +78,7 @@ export async function startControlPlane(
     ])
     return { name: isStacked ? `${host.name}-${name}` : name, namespace: host.namespace, ...command }
   }
-  const defineServers = (host: Host) => [
+  const defineServers = (host: LabHost) => [
     defineProgram(host, "etcd", [
       `--data-dir=${directory}/etcd-${host.name}`,
       "--unsafe-no-fsync",
@@ -78,20 +88,20 @@ export async function startControlPlane(
       "--etcd-servers=http://127.0.0.1:2379",
       "--bind-address=0.0.0.0",
       `--advertise-address=${host.address}`,
-      `--secure-port=${apiPort}`,
+      `--secure-port=${apiServerPort}`,
       "--authorization-mode=Node,RBAC",
       "--allow-privileged",
       // Webhooks are called by the address of their Pod: the control-plane host has no kube-proxy.
       "--enable-aggregator-routing",
       // There is no DNS for the names of nodes: `kubectl logs` and `exec` need their addresses.
       "--kubelet-preferred-address-types=InternalIP",
-      ...buildServerArguments(directory),
+      ...buildApiServerArguments(directory),
     ]),
   ]
   const commonArguments = [`--leader-elect=${isStacked}`, "--secure-port=0"]
   const asManager = writeUserKubeconfig(`${directory}/controller-manager.kubeconfig`, managerUser)
   const asScheduler = writeUserKubeconfig(`${directory}/scheduler.kubeconfig`, schedulerUser)
-  const defineControllers = (host: Host) => [
+  const defineControllers = (host: LabHost) => [
     defineProgram(host, "kube-controller-manager", [
       asManager,
       "--use-service-account-credentials",
@@ -103,7 +113,7 @@ export async function startControlPlane(
   ]
   for (const server of hosts.flatMap(defineServers)) processes.start(server)
   return {
-    server: { host: address, port: apiPort },
+    server: { host: address, port: apiServerPort },
     listPrograms: (name) =>
       hosts
         .filter((host) => host.name === name)

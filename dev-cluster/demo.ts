@@ -1,11 +1,11 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type StepRunner, createStepRunner, runServiceStep } from "../lab/demo.ts"
+import { type ScenarioStepRunner, createScenarioStepRunner, runCreateServiceStep } from "../lab/demo.ts"
 import { curl } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
-import { type PollingClient, startPollingClient } from "./polling-client.ts"
-import { addClusterService, restartSpeakers } from "./troupe.ts"
+import { type HttpPollingClient, startHttpPollingClient } from "./polling-client.ts"
+import { createDemoService, restartSpeakers } from "./troupe.ts"
 
 /**
  * Runs the demo scenario: dual-stack Services by layer 2 and BGP, a rolling restart without failed requests, and a
@@ -13,16 +13,16 @@ import { addClusterService, restartSpeakers } from "./troupe.ts"
  * @throws {UserError} at the first step that fails.
  */
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  const step = createStepRunner(report)
+  const step = createScenarioStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const web = await runServiceStep(step, cluster, addClusterService, "web")
+  const web = await runCreateServiceStep(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
     await step(`curl ${ip} from the client is answered by Pods on`, () => waitForAllBackends(cluster, ip))
   }
-  const shop = await runServiceStep(step, cluster, addClusterService, "shop", "routed")
+  const shop = await runCreateServiceStep(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
-    await step(`the router has ${prefix} from`, () => actions.waitForRoute(cluster, prefix, nodes))
+    await step(`the router has ${prefix} from`, () => actions.waitForBgpRoute(cluster, prefix, nodes))
     await step(`curl ${ip} from the client, by the router's routes`, () => actions.waitForHttpResponse(cluster, ip))
   }
   await runRollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
@@ -43,8 +43,8 @@ export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<str
   })
 }
 
-async function runRollingRestart(cluster: DevCluster, step: StepRunner, ips: readonly string[]): Promise<void> {
-  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
+async function runRollingRestart(cluster: DevCluster, step: ScenarioStepRunner, ips: readonly string[]): Promise<void> {
+  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
     await step("requests during a rolling restart of the speakers", async () => {
       await restartSpeakers(cluster)
@@ -55,14 +55,14 @@ async function runRollingRestart(cluster: DevCluster, step: StepRunner, ips: rea
   }
 }
 
-function assertNoFailures(client: PollingClient): string {
+function assertNoFailures(client: HttpPollingClient): string {
   const [first] = client.failed()
   if (first !== undefined) throw new UserError(`${client.summary()}: ${first.error}`)
   if (client.results.length === 0) throw new UserError("the client sent no requests")
   return client.summary()
 }
 
-async function runPowerLoss(cluster: DevCluster, step: StepRunner, ip: string): Promise<void> {
+async function runPowerLoss(cluster: DevCluster, step: ScenarioStepRunner, ip: string): Promise<void> {
   const leader = await step(`ARP responder for ${ip}`, () => actions.waitForArpReply(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import fs from "node:fs"
 import { buildLayerTar } from "../deploy/image/layer.ts"
-import { type PlatformImage, writeArchive } from "../deploy/image/oci.ts"
+import { type PlatformImage, writeOciArchive } from "../deploy/image/oci.ts"
 
 /** The FRR image that Troupe's Helm chart refers to. */
 export const frrImage = "quay.io/frrouting/frr:10.5.3"
@@ -49,7 +49,7 @@ export async function writeFrrImage(file: string, platform: PlatformImage["platf
     { description: "FRR and its dependencies", tar },
     { description: "start scripts", tar: start },
   ]
-  await writeArchive(file, frrImage, [
+  await writeOciArchive(file, frrImage, [
     { platform, layers, entrypoint: ["/sbin/tini", "--"], environment: ["PATH=/usr/bin"] },
   ])
 }

@@ -1,16 +1,16 @@
-import { type Host, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
+import { type LabHost, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
 
 /** The lab's layout, plus a control-plane host and Pod CIDRs for each node. */
-export interface ClusterLayout extends LabLayout {
-  readonly controlPlane: Host
-  readonly nodes: readonly NodeHost[]
+export interface DevClusterLayout extends LabLayout {
+  readonly controlPlane: LabHost
+  readonly nodes: readonly DevClusterNode[]
 }
 
-export interface NodeHost extends Host {
+export interface DevClusterNode extends LabHost {
   readonly podCidrs: { readonly ipv4: string; readonly ipv6: string }
 }
 
-export function createClusterLayout(name: string, nodes: number): ClusterLayout {
+export function createDevClusterLayout(name: string, nodes: number): DevClusterLayout {
   const lab = createLabLayout(name, nodes)
   return {
     ...lab,
@@ -27,7 +27,7 @@ export function createClusterLayout(name: string, nodes: number): ClusterLayout 
   }
 }
 
-export const listClusterHosts = (cluster: ClusterLayout): readonly Host[] => [
+export const listClusterHosts = (cluster: DevClusterLayout): readonly LabHost[] => [
   ...listLabHosts(cluster),
   cluster.controlPlane,
 ]

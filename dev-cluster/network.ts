@@ -1,10 +1,10 @@
-import { connectHosts, setSysctls } from "../lab/network.ts"
+import { connectLabHosts, setSysctls } from "../lab/network.ts"
 import { runIpBatch } from "../lab/run.ts"
-import { type ClusterLayout, listClusterHosts } from "./layout.ts"
+import { type DevClusterLayout, listClusterHosts } from "./layout.ts"
 
 /** Builds the lab's network, and adds routes to each node's Pod CIDRs as a CNI plugin would. */
-export async function buildClusterNetwork(cluster: ClusterLayout): Promise<void> {
-  await connectHosts(cluster, listClusterHosts(cluster))
+export async function buildClusterNetwork(cluster: DevClusterLayout): Promise<void> {
+  await connectLabHosts(cluster, listClusterHosts(cluster))
   for (const host of [cluster.controlPlane, ...cluster.nodes]) {
     const others = cluster.nodes.filter((node) => node !== host)
     await runIpBatch(host.namespace, [

@@ -1,20 +1,25 @@
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { Program } from "../lab/processes.ts"
-import type { ClusterLayout, NodeHost } from "./layout.ts"
+import type { SupervisedProgram } from "../lab/processes.ts"
+import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
 import { withParentDeathSignal } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
 /** Returns the name of a node's cgroup. */
-export const getCgroupPath = (cluster: ClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
+export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
 /**
  * Writes a node's CNI configuration, and returns the program that runs the node. Killing it kills all processes of the
  * node.
  */
-export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, programs: string, images: string): Program {
+export function prepareNodeProcess(
+  cluster: DevClusterLayout,
+  host: DevClusterNode,
+  programs: string,
+  images: string,
+): SupervisedProgram {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
   fs.writeFileSync(`${directory}/cni/bridge.conflist`, JSON.stringify(buildCniConfig(host), null, 2))
@@ -22,7 +27,7 @@ export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, progra
     NAME: host.name,
     ADDRESSES: `${host.address},${host.address6}`,
     NAMESPACE: host.namespace,
-    CGROUP: getCgroupPath(cluster, host.name),
+    CGROUP: getNodeCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
     PROGRAMS: programs,
     IMAGES: images,
@@ -32,7 +37,7 @@ export function defineNodeProgram(cluster: ClusterLayout, host: NodeHost, progra
 }
 
 /** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */
-const buildCniConfig = ({ podCidrs }: NodeHost) => ({
+const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
   cniVersion: "0.4.0",
   name: "pods",
   plugins: [
@@ -53,7 +58,7 @@ const buildCniConfig = ({ podCidrs }: NodeHost) => ({
 })
 
 /** Returns the PID of the node's init process, or undefined while the node is down. */
-export function findInitProcess(pid: number | undefined): number | undefined {
+export function findNodeInitPid(pid: number | undefined): number | undefined {
   try {
     const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim()
     return children === "" ? undefined : Number(children.split(" ")[0])
@@ -63,8 +68,8 @@ export function findInitProcess(pid: number | undefined): number | undefined {
 }
 
 /** Removes the cgroups of all nodes, also of a cluster that was killed. They must be empty of processes. */
-export function removeCgroups(cluster: ClusterLayout): void {
-  const prefix = getCgroupPath(cluster, "node-")
+export function removeNodeCgroups(cluster: DevClusterLayout): void {
+  const prefix = getNodeCgroupPath(cluster, "node-")
   const search = (directory: string, isNodeCgroup: boolean): void => {
     for (const entry of fs.readdirSync(directory, { withFileTypes: true })) {
       if (entry.isDirectory()) search(path.join(directory, entry.name), isNodeCgroup || entry.name.startsWith(prefix))

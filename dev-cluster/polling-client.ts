@@ -3,10 +3,10 @@ import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { forkInNamespace, killAndWait } from "./process.ts"
+import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
-export interface RequestResult {
+export interface PollingRequestResult {
   /** The time at which the request was sent, on the `performance.now()` clock of the process that started the client. */
   readonly atMs: number
   readonly answer?: string
@@ -17,10 +17,10 @@ export interface RequestResult {
   readonly firstError?: string
 }
 
-export interface PollingClient {
+export interface HttpPollingClient {
   /** All completed requests, in order of completion. */
-  readonly results: readonly RequestResult[]
-  failed(): readonly RequestResult[]
+  readonly results: readonly PollingRequestResult[]
+  failed(): readonly PollingRequestResult[]
   /** Returns a line such as `189 requests to 192.0.2.200, 0 failed, 1 retried`. */
   summary(): string
   stop(): Promise<void>
@@ -38,10 +38,10 @@ const timeoutMs = 2_000
 const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
 /** Starts a client in a network namespace that sends ten HTTP requests a second, each on a new connection. */
-export function startPollingClient(namespace: string, ip: string): PollingClient {
-  const results: RequestResult[] = []
-  const child = forkInNamespace(namespace, fileURLToPath(import.meta.url), [ip])
-  child.on("message", ({ ms, ...result }: Omit<RequestResult, "atMs"> & { ms: number }) => {
+export function startHttpPollingClient(namespace: string, ip: string): HttpPollingClient {
+  const results: PollingRequestResult[] = []
+  const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url), [ip])
+  child.on("message", ({ ms, ...result }: Omit<PollingRequestResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })
   const failed = () => results.filter(({ error }) => error !== undefined)
@@ -60,8 +60,10 @@ export function startPollingClient(namespace: string, ip: string): PollingClient
  * Returns true if an earlier request from the same source port failed. Its conntrack entry sends the new one to the
  * same Pod.
  */
-export const hasReusedPort = ({ sourcePort, atMs }: RequestResult, failed: readonly RequestResult[]): boolean =>
-  sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
+export const reusesFailedSourcePort = (
+  { sourcePort, atMs }: PollingRequestResult,
+  failed: readonly PollingRequestResult[],
+): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
 /**
  * Sends HTTP requests at a fixed rate, without waiting for the previous response. Waiting would lower the rate on a busy
@@ -82,7 +84,7 @@ async function sendWithRetry(host: string): Promise<void> {
   process.send?.({ ms: performance.now() - startMs, ...last })
 }
 
-function sendRequest(host: string): Promise<Pick<RequestResult, "answer" | "error" | "sourcePort">> {
+function sendRequest(host: string): Promise<Pick<PollingRequestResult, "answer" | "error" | "sourcePort">> {
   return new Promise((resolve) => {
     let sourcePort: number | undefined
     const failed = (error: NodeJS.ErrnoException) =>

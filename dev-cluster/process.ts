@@ -1,14 +1,17 @@
 import { type ChildProcess, fork } from "node:child_process"
-import type { Program } from "../lab/processes.ts"
+import type { SupervisedProgram } from "../lab/processes.ts"
 
 /** Wraps a command so that the kernel kills it when this process ends. Needs `setpriv` of util-linux. */
-export const withParentDeathSignal = (command: string, args: readonly string[]): Pick<Program, "command" | "args"> => ({
+export const withParentDeathSignal = (
+  command: string,
+  args: readonly string[],
+): Pick<SupervisedProgram, "command" | "args"> => ({
   command: "setpriv",
   args: ["--pdeathsig", "KILL", command, ...args],
 })
 
 /** Forks a module in a network namespace, with an IPC channel. */
-export const forkInNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
+export const forkInNetworkNamespace = (namespace: string, module: string, args: readonly string[] = []): ChildProcess =>
   fork(module, [...args], {
     execPath: "ip",
     execArgv: ["netns", "exec", namespace, process.execPath],

@@ -1,13 +1,13 @@
 import { connect, createServer, type Server } from "node:net"
 import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
-import { forkInNamespace, killAndWait } from "./process.ts"
+import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
 /**
  * A TCP proxy from the machine's loopback into a network namespace. The listening socket is opened outside, and passed
  * to a child process inside.
  */
-export interface NamespaceProxy {
+export interface NetworkNamespaceProxy {
   /** The listening port on 127.0.0.1. */
   readonly port: number
   /** Starts forwarding to this address in the namespace. */
@@ -15,7 +15,7 @@ export interface NamespaceProxy {
   close(): Promise<void>
 }
 
-export async function startNamespaceProxy(namespace: string): Promise<NamespaceProxy> {
+export async function startNetworkNamespaceProxy(namespace: string): Promise<NetworkNamespaceProxy> {
   const server = createServer()
   await new Promise<void>((resolve, reject) => {
     server.on("error", reject)
@@ -23,7 +23,7 @@ export async function startNamespaceProxy(namespace: string): Promise<NamespaceP
   })
   const address = server.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
-  const child = forkInNamespace(namespace, fileURLToPath(import.meta.url))
+  const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url))
   return {
     port,
     open(to) {

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { isInstalled } from "../lab/run.ts"
+import { isProgramInstalled } from "../lab/run.ts"
 import { findMissingBuildPrerequisite } from "./programs/build.ts"
 
 /** The programs and files that the development cluster needs, with the Debian package that provides each. */
@@ -20,14 +20,14 @@ const packages = {
  * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `more` lists additional
  * required programs with their Debian packages.
  */
-export async function findMissingRequirements(
+export async function findMissingDevClusterRequirements(
   more: Readonly<Record<string, string>> = {},
 ): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   const missing: string[] = []
   for (const [requirement, inPackage] of Object.entries({ ...packages, ...more })) {
-    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isInstalled(requirement)
+    const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isProgramInstalled(requirement)
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`

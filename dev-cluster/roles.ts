@@ -3,7 +3,7 @@ import { parseAllDocuments } from "yaml"
 import { type JsonObject, asArray, getObjectAt, asString, asStringArray } from "../kubernetes/client/json.ts"
 
 /** A rule of `deploy/rbac.yaml` with its subjects and scope. */
-export interface GrantedRule {
+export interface GrantedRbacRule {
   /** Name of the Role or ClusterRole. */
   readonly role: string
   readonly accounts: readonly string[]
@@ -13,7 +13,7 @@ export interface GrantedRule {
 }
 
 /** The RBAC attributes of an API request. */
-export interface ApiCall {
+export interface KubernetesApiCall {
   readonly account: string
   readonly verb: string
   readonly group: string
@@ -30,7 +30,7 @@ const file = new URL("../deploy/rbac.yaml", import.meta.url)
  * Returns all rules that `deploy/rbac.yaml` grants.
  * @throws {Error} if a binding names an unknown role.
  */
-export function readGrantedRules(): readonly GrantedRule[] {
+export function readGrantedRbacRules(): readonly GrantedRbacRule[] {
   const objects = parseAllDocuments(readFileSync(file, "utf8")).map((document) => getObjectAt(document.toJS()))
   const toKey = (kind: unknown, name: unknown, namespace: string) => `${asString(kind)} ${asString(name)} ${namespace}`
   const roles = new Map(objects.map((object) => [toKey(object["kind"], getName(object), getNamespace(object)), object]))
@@ -53,7 +53,7 @@ const getName = (object: JsonObject): string => asString(getObjectAt(object, "me
 const getNamespace = (object: JsonObject): string => asString(getObjectAt(object, "metadata")["namespace"])
 
 /** Returns true if the rule authorizes the call. */
-export function isCallAllowed({ accounts, namespace, rule }: GrantedRule, call: ApiCall): boolean {
+export function isApiCallAllowed({ accounts, namespace, rule }: GrantedRbacRule, call: KubernetesApiCall): boolean {
   const names = asStringArray(rule["resourceNames"])
   const has = (field: string, wanted: string) =>
     asStringArray(rule[field]).some((value) => value === "*" || value === wanted)

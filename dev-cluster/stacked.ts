@@ -1,11 +1,11 @@
 // The parts that only a stacked control plane needs: etcd membership, a shared certificate and a load balancer.
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import type { Host } from "../lab/layout.ts"
+import type { LabHost } from "../lab/layout.ts"
 import { runProgram } from "../lab/run.ts"
-import type { ClusterLayout } from "./layout.ts"
+import type { DevClusterLayout } from "./layout.ts"
 
-export const apiPort = 6443
+export const apiServerPort = 6443
 
 /** The additional programs that a stacked control plane needs, with their Debian packages. */
 export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "openssl" }
@@ -14,7 +14,7 @@ export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "o
  * Runs a shell script in a host's network namespace, and returns its output.
  * @throws {UserError} if the script's last command fails.
  */
-export async function runShellOnHost({ name, namespace }: Host, script: string): Promise<string> {
+export async function runShellOnHost({ name, namespace }: LabHost, script: string): Promise<string> {
   // Put /usr/sbin first on the PATH. Under npm, an unrelated program named `nft` would otherwise hide the nftables tool.
   const args = ["netns", "exec", namespace, "sh", "-c", `PATH=/usr/sbin:$PATH; ${script}`]
   const { code, out, error } = await runProgram("ip", args, { timeoutMs: 30_000 })
@@ -23,14 +23,18 @@ export async function runShellOnHost({ name, namespace }: Host, script: string):
 }
 
 /** Sends the client's new connections to the control-plane address to one API server, as a load balancer would. */
-export async function routeApiTraffic({ controlPlane }: ClusterLayout, client: Host, server: Host): Promise<void> {
-  const rule = `ip daddr ${controlPlane.address} tcp dport ${apiPort} dnat to ${server.address}`
+export async function routeClientToApiServer(
+  { controlPlane }: DevClusterLayout,
+  client: LabHost,
+  server: LabHost,
+): Promise<void> {
+  const rule = `ip daddr ${controlPlane.address} tcp dport ${apiServerPort} dnat to ${server.address}`
   const table = `table ip balancer { chain out { type nat hook output priority -110; ${rule}; }; }`
   await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
 /** Clears sockets, conntrack entries and kube-proxy's rules, which outlive a node's processes but not a real reboot. */
-export async function resetNetworkState(host: Host): Promise<void> {
+export async function resetNetworkState(host: LabHost): Promise<void> {
   await runShellOnHost(
     host,
     "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",
@@ -38,8 +42,8 @@ export async function resetNetworkState(host: Host): Promise<void> {
 }
 
 /** Returns the flags that make the etcd on `host` a member of one cluster, with default timers. */
-export function buildEtcdArguments(host: Host, members: readonly Host[]): readonly string[] {
-  const peerUrl = ({ address }: Host) => `http://${address}:2380`
+export function buildEtcdArguments(host: LabHost, members: readonly LabHost[]): readonly string[] {
+  const peerUrl = ({ address }: LabHost) => `http://${address}:2380`
   return [
     `--name=${host.name}`,
     "--pre-vote", // This is the default since etcd 3.5.
@@ -55,7 +59,7 @@ export function buildEtcdArguments(host: Host, members: readonly Host[]): readon
  * Writes one self-signed certificate for all API servers into their `--cert-dir`.
  * @throws {UserError} if openssl fails.
  */
-export async function writeSharedCertificate(directory: string, hosts: readonly Host[]): Promise<void> {
+export async function writeSharedApiServerCertificate(directory: string, hosts: readonly LabHost[]): Promise<void> {
   fs.mkdirSync(directory)
   const names = ["DNS:localhost", "IP:10.96.0.1", ...hosts.map(({ address }) => `IP:${address}`)]
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN=kube-apiserver"

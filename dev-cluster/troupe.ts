@@ -3,8 +3,8 @@ import { getImageName } from "../deploy/image/image.ts"
 import { buildLabConfiguration, buildService, systemNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
-import type { LabObject } from "../lab/kube.ts"
-import type { AdminClient } from "./administrator.ts"
+import type { LabKubernetesObject } from "../lab/kube.ts"
+import type { ClusterAdminClient } from "./administrator.ts"
 import type { DevCluster } from "./cluster.ts"
 import type { DualStackAddresses } from "../lab/actions.ts"
 
@@ -16,37 +16,37 @@ const inSystem = ["--namespace", systemNamespace]
 const rolloutMs = 180_000
 
 /** Installs Troupe as a user does, and waits until it is ready. */
-export async function installTroupe(cluster: AdminClient, ...options: readonly string[]): Promise<void> {
+export async function installTroupe(cluster: ClusterAdminClient, ...options: readonly string[]): Promise<void> {
   await cluster.helm(
     ["upgrade", "--install", release, chart, ...inSystem, "--create-namespace", "--wait", ...options],
     { timeoutMs: rolloutMs },
   )
   // Helm does not wait for the last speaker, because a rolling update allows one to be unavailable.
-  await waitForSpeakers(cluster)
+  await waitForSpeakerRollout(cluster)
 }
 
 /** Replaces the speakers one after the other, and waits for the last. */
-export async function restartSpeakers(cluster: AdminClient): Promise<void> {
+export async function restartSpeakers(cluster: ClusterAdminClient): Promise<void> {
   await cluster.kubectl([...inSystem, "rollout", "restart", speakerDaemonSet])
-  await waitForSpeakers(cluster)
+  await waitForSpeakerRollout(cluster)
 }
 
 /** Waits until the rollout of the speakers is complete. */
-export async function waitForSpeakers(cluster: AdminClient): Promise<void> {
+export async function waitForSpeakerRollout(cluster: ClusterAdminClient): Promise<void> {
   await cluster.kubectl([...inSystem, "rollout", "status", speakerDaemonSet], { timeoutMs: rolloutMs })
 }
 
 /** Runs `troupe` in a speaker's Pod, and returns its output. */
-export const runTroupe = (cluster: AdminClient, ...args: readonly string[]): Promise<string> =>
+export const runTroupeCliInSpeakerPod = (cluster: ClusterAdminClient, ...args: readonly string[]): Promise<string> =>
   cluster.kubectl([...inSystem, "exec", speakerDaemonSet, "--", "/troupe", ...args])
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function configureCluster(cluster: DevCluster): Promise<void> {
+export async function applyLabConfiguration(cluster: DevCluster): Promise<void> {
   await cluster.apply(buildLabConfiguration(cluster.layout))
 }
 
 /** Returns a Deployment of web servers, one per node, that respond with their node's name. */
-export function buildDemoDeployment(replicas: number): LabObject {
+export function buildDemoDeployment(replicas: number): LabKubernetesObject {
   const script = `require("node:http").createServer((_, answer) => answer.end(process.env.NODE)).listen(80, "::")`
   const labels = { app: "hello" }
   return {
@@ -88,10 +88,10 @@ export function buildDemoDeployment(replicas: number): LabObject {
 }
 
 /** Creates a dual-stack Service for the application and waits for its addresses. */
-export async function addClusterService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
+export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildService(name, pool, true)])
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
-    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabObject
+    const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabKubernetesObject
     const [ipv4, ipv6] = getServiceIps(found)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
   })

@@ -16,7 +16,7 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
  * unknown result: hosts rate-limit ICMP errors, so a missing error does not prove recovery. An earlier failure that has ended
  * becomes a warning.
  */
-export function combineAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
+export function combineDiagnosisAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")
   if (failure === undefined) return later
   const repeated = later.checks.filter((check) =>

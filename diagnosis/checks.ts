@@ -17,7 +17,7 @@ function getProbeResult<Name extends ProbeName>(
 }
 
 /** Returns what a node observed, or undefined if it could not run the probe. */
-export function getObservation<Name extends ProbeName>(
+export function getProbeObservation<Name extends ProbeName>(
   input: DiagnosisInput,
   node: string,
   probeName: Name,
@@ -61,7 +61,7 @@ export const buildUntestableCheck = (subject: CheckSubject, description: string,
 })
 
 /** Builds a check with the result `unknown`, for a probe that `node` did not complete. */
-export function buildUnprobedCheck(
+export function buildMissingProbeResultCheck(
   input: DiagnosisInput,
   node: string,
   probeName: ProbeName,

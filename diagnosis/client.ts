@@ -1,7 +1,7 @@
 import { formatElapsed } from "../common/elapsed.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservedClient } from "./observations.ts"
-import { getObservation } from "./checks.ts"
+import { getProbeObservation } from "./checks.ts"
 
 /** The client whose return path is checked. */
 export interface DiagnosedClient {
@@ -15,14 +15,14 @@ const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
 export const listRecentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
-  (getObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
+  (getProbeObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
 /** Returns the client that the user named, or else the last IPv4 host that resolved the address and is not a router. */
-export function selectClient(input: DiagnosisInput): DiagnosedClient | undefined {
+export function selectClientToDiagnose(input: DiagnosisInput): DiagnosedClient | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
-  const arriving = getObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
+  const arriving = getProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
   const last = listRecentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsed(last.lastAgoMs)} ago)` }

@@ -1,28 +1,28 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { quoteText, toSingleLine } from "../common/plain-text.ts"
 import {
-  type Advice,
+  type DiagnosisAdvice,
   type Diagnosis,
   type DiagnosisFinding,
   type ServiceCheck,
   type DiagnosisStep,
-  type StepName,
-  stepNames,
+  type DiagnosisStepName,
+  diagnosisStepNames,
 } from "./diagnosis.ts"
 import { formatSummaryLine } from "./summary-line.ts"
 import { checkFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
 import { planProbes, type ProbePlan } from "./plan.ts"
-import { isProbeInapplicable, getObservation, buildUnknownCheck } from "./checks.ts"
-import { checkAddress } from "./steps/address.ts"
+import { isProbeInapplicable, getProbeObservation, buildUnknownCheck } from "./checks.ts"
+import { checkAddressAssignment } from "./steps/address.ts"
 import { checkAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
-import { checkResolution, checkSpeakerReports } from "./steps/resolution.ts"
-import { checkIngress, checkSourceRanges } from "./steps/ingress.ts"
+import { checkNeighborResolution, checkReachableCondition } from "./steps/resolution.ts"
+import { checkServicePortsReachable, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
-import { checkRoutes } from "./steps/routes.ts"
+import { checkRoutesOnRouters } from "./steps/routes.ts"
 import { summarizeChecks, type CheckSummary } from "./summary.ts"
-import { collectWarnings } from "./warnings.ts"
+import { collectDiagnosisWarnings } from "./warnings.ts"
 import {
   listServiceAddresses,
   formatList,
@@ -32,7 +32,7 @@ import {
   selectSingularOrPlural,
 } from "./text.ts"
 
-type StepCheck = ServiceCheck & { readonly step: StepName }
+type StepCheck = ServiceCheck & { readonly step: DiagnosisStepName }
 
 const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
@@ -59,9 +59,9 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
     ...emptyFields,
     service: service.key,
     state: summary.state,
-    steps: stepNames.map((step) => summarizeStep(step, checks)),
+    steps: diagnosisStepNames.map((step) => summarizeStep(step, checks)),
     checks: checks.map((check): StepCheck => omitUndefined({ ...check, finding: undefined })),
-    warnings: collectWarnings(input).map(toSingleLine),
+    warnings: collectDiagnosisWarnings(input).map(toSingleLine),
   }
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
@@ -79,25 +79,25 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
 /** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
 function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
-  const add = (step: StepName, more: readonly ServiceCheck[]) =>
+  const add = (step: DiagnosisStepName, more: readonly ServiceCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
-  add("address", checkAddress(input))
+  add("address", checkAddressAssignment(input))
   if (hasFailed()) return checks
   add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
   if (hasFailed()) return checks
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
-    add("found", checkSpeakerReports(input))
+    add("found", checkReachableCondition(input))
     const skipped = buildUnknownCheck({}, `the network was not probed (${input.network.reason})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
-  add("found", [...checkResolution(input, plan), ...checkRoutes(input, plan)])
+  add("found", [...checkNeighborResolution(input, plan), ...checkRoutesOnRouters(input, plan)])
   const isFound = !hasFailed()
   if (isFound) add("return-path", checkReturnPath(input, plan))
   add("endpoints", checkEndpoints(input, plan))
-  if (isFound) add("ingress", checkIngress(input, plan))
+  if (isFound) add("ingress", checkServicePortsReachable(input, plan))
   add(
     "announced",
     input.missingHistories.map((name) => buildUnknownCheck({}, `the history of ${name} could not be read`)),
@@ -108,7 +108,9 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
 const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
-    names.every((name) => getObservation(input, node, name) !== undefined || isProbeInapplicable(input, node, name)),
+    names.every(
+      (name) => getProbeObservation(input, node, name) !== undefined || isProbeInapplicable(input, node, name),
+    ),
   )
 
 /**
@@ -118,7 +120,7 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolea
 function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding
   const caveat = isComplete ? [] : ["Some checks did not complete, so the failure may have another cause."]
-  const sanitize = ({ text, run }: Advice): Advice =>
+  const sanitize = ({ text, run }: DiagnosisAdvice): DiagnosisAdvice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
     line: toSingleLine(formatSummaryLine(service, finding)),
@@ -134,7 +136,7 @@ function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: b
 
 const maxMessages = 4
 
-function summarizeStep(step: StepName, all: readonly StepCheck[]): DiagnosisStep {
+function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
   const { state, failed, unknown } = summarizeChecks(checks)

@@ -15,14 +15,14 @@ export interface Diagnosis {
   readonly certainty?: "certain" | "probable"
   /** The checks, summarized along the path of a client's packet. */
   readonly steps: readonly DiagnosisStep[]
-  readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: StepName })[]
+  readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: DiagnosisStepName })[]
   /** Further evidence, as sentences. */
   readonly evidence: readonly string[]
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
-  readonly candidates: readonly Advice[]
-  readonly fix: readonly Advice[]
+  readonly candidates: readonly DiagnosisAdvice[]
+  readonly fix: readonly DiagnosisAdvice[]
   /** Commands that show the problem. */
-  readonly commands: readonly Advice[]
+  readonly commands: readonly DiagnosisAdvice[]
   /** Problems that are over, or that do not break this Service. */
   readonly warnings: readonly string[]
   /** Why the network was not probed. */
@@ -30,14 +30,14 @@ export interface Diagnosis {
 }
 
 /** A sentence without its final period, a command to copy, or both. */
-export interface Advice {
+export interface DiagnosisAdvice {
   readonly text?: string
   readonly run?: string
 }
 
 /** The combined result of all checks of one step. */
 export interface DiagnosisStep {
-  readonly step: StepName
+  readonly step: DiagnosisStepName
   readonly result: CheckResult
   readonly text: string
 }
@@ -46,9 +46,9 @@ export interface DiagnosisStep {
  * The steps of a diagnosis, in the order in which a client's packet depends on them. The step `found` checks that the announcing
  * node can be found by ARP, NDP or a router's route.
  */
-export const stepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
-/** One of `stepNames`. */
-export type StepName = (typeof stepNames)[number]
+export const diagnosisStepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
+/** One of `diagnosisStepNames`. */
+export type DiagnosisStepName = (typeof diagnosisStepNames)[number]
 
 /** The address, port and node that a check applies to. If a field is absent, the check applies to all of its values. */
 export interface CheckSubject {

@@ -1,7 +1,7 @@
 import { formatElapsed } from "../common/elapsed.ts"
 import { quoteText } from "../common/plain-text.ts"
 import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
-import type { Disruption, DiagnosisInput } from "./input.ts"
+import type { ServiceDisruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
 
@@ -13,10 +13,10 @@ const minRepeats = 3
  * Extra time to wait for another disruption before flapping counts as over. It is longer for an overwritten Service status,
  * because competing controllers write at irregular intervals.
  */
-const getGraceMs = (kind: Disruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
+const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
 /** A group of repeated disruptions of a Service that have the same `kind`, `by` and `reason`. */
-interface Series extends Disruption {
+interface Series extends ServiceDisruption {
   readonly count: number
   /** True if the disruption has happened at least `minRepeats` times, and so recently that it is likely to happen again. */
   readonly isOngoing: boolean
@@ -49,7 +49,7 @@ function describe({ kind, by, reason, count, agoMs }: Series): string {
 }
 
 /** Finds another controller that keeps writing `status.loadBalancer`. */
-export function findStatusConflict(input: DiagnosisInput): DiagnosisFinding | undefined {
+export function findCompetingStatusWriter(input: DiagnosisInput): DiagnosisFinding | undefined {
   const { service, pool } = input
   const series = groupIntoSeries(input).find(({ kind, isOngoing }) => kind === "overwritten" && isOngoing)
   const manager =

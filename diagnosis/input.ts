@@ -1,14 +1,14 @@
 import type { AllocationVerdict } from "../decisions/allocation/outcome.ts"
-import type { ServiceVerdict } from "../decisions/announcement/service.ts"
-import type { Endpoint, NodeFacts, ServiceFacts } from "../config/facts.ts"
+import type { AnnouncementVerdict } from "../decisions/announcement/service.ts"
+import type { EndpointSliceEntry, NodeFacts, ServiceFacts } from "../config/facts.ts"
 import type { Pool } from "../config/snapshot.ts"
-import type { Family, Ip } from "../protocols/ip.ts"
-import type { Observations, ServicePort, ObservedSession } from "./observations.ts"
+import type { IpFamily, Ip } from "../protocols/ip.ts"
+import type { NodeProbeResults, ServicePort, ObservedBgpSession } from "./observations.ts"
 
 /** The state and probe results from which one Service is diagnosed. */
 export interface DiagnosisInput {
   readonly service: ServiceFacts
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly EndpointSliceEntry[]
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
   /** The namespace in which Troupe is installed. */
@@ -18,7 +18,7 @@ export interface DiagnosisInput {
   /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
   /** The BGP sessions of the announcing nodes. Absent if their state is unknown. */
-  readonly sessions?: readonly NodeSession[]
+  readonly sessions?: readonly NodeBgpSession[]
   /** Validation errors of the current configuration. Empty if it is valid. */
   readonly configurationErrors: readonly string[]
   readonly controller: "runs" | "does-not-run" | "not-known"
@@ -40,10 +40,10 @@ export interface DiagnosisInput {
   readonly gossipPartitions: readonly (readonly [string, string])[]
   /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>
-  readonly disruptions: readonly Disruption[]
+  readonly disruptions: readonly ServiceDisruption[]
   /** The running daemons whose history could not be read. */
   readonly missingHistories: readonly string[]
-  readonly network: NetworkEvidence
+  readonly network: NetworkProbeResults
   /** The time of the snapshot, in Unix milliseconds. */
   readonly nowMs: number
   /** A client's address, as given by `--from`. */
@@ -65,18 +65,18 @@ export interface ServiceAnnouncers {
   /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
   /** The decision of each node that has a speaker and a configuration. */
-  readonly verdicts: ReadonlyMap<string, ServiceVerdict>
+  readonly verdicts: ReadonlyMap<string, AnnouncementVerdict>
 }
 
 /** A BGP session. Fields that a BGPSessionState object lacks are optional. */
-export type NodeSession = { readonly node: string; readonly families?: readonly Family[] } & Pick<
-  ObservedSession,
+export type NodeBgpSession = { readonly node: string; readonly families?: readonly IpFamily[] } & Pick<
+  ObservedBgpSession,
   "peer" | "address" | "state"
 > &
-  Partial<ObservedSession>
+  Partial<ObservedBgpSession>
 
 /** A recent event from the daemons' history that affected clients of the Service. */
-export interface Disruption {
+export interface ServiceDisruption {
   readonly kind: "overwritten" | "withdrawn" | "moved" | "session-lost"
   /**
    * The name of the affected node. If `kind` is `overwritten`, it is instead the field manager that overwrote the Service's
@@ -88,7 +88,7 @@ export interface Disruption {
 }
 
 /** The results of the probes, or the reason why none were run. */
-export type NetworkEvidence =
-  | { readonly kind: "probed"; readonly observations: readonly Observations[] }
+export type NetworkProbeResults =
+  | { readonly kind: "probed"; readonly observations: readonly NodeProbeResults[] }
   /** Nothing was probed, and `reason` says why. */
   | { readonly kind: "skipped"; readonly reason: string }

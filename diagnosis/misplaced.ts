@@ -2,7 +2,7 @@ import type { CauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
-export function findMisplacedResource(
+export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,

@@ -5,7 +5,7 @@
  */
 
 /** The results of one request to one speaker. */
-export interface Observations {
+export interface NodeProbeResults {
   readonly service: string
   /** The node that ran the probes. */
   readonly node: string
@@ -17,7 +17,7 @@ export interface Observations {
 }
 
 /** Optional parameters of a probe request. They name nodes, whose addresses the speaker looks up itself. */
-export interface ProbeTargets {
+export interface ProbeRequestOptions {
   /** The node that answers ARP and NDP. The default is the result of this speaker's election. */
   readonly leader?: string
   /** The interfaces on which that node announces. The default is all. */
@@ -58,23 +58,23 @@ export interface ObservationByProbe {
   /** The settings of the interfaces that may carry the Service's traffic. */
   readonly interfaces: InterfacesObservation
   /** The hosts that answer ARP or NDP for the Service's addresses. */
-  readonly answerers: readonly ResolutionObservation[]
+  readonly answerers: readonly NeighborResolutionObservation[]
   /** The ARP and NDP request counters of the announcing node. */
-  readonly receivedRequests: readonly RequestCounters[]
+  readonly receivedRequests: readonly NeighborRequestCounters[]
   /** The hosts that recently resolved the Service's addresses. Only the announcing node records them. */
   readonly clients: readonly ObservedClient[]
   /** The results of probing the Service's ports through each MAC address that answers ARP or NDP for the Service. */
-  readonly ingress: readonly PortObservation[]
+  readonly ingress: readonly PortProbeResult[]
   /** The results of probing the Service's ports directly on one node that announces the Service by BGP. */
-  readonly nextHop: readonly PortObservation[]
+  readonly nextHop: readonly PortProbeResult[]
   /** The results of probing the Service's ports through each BGP peer. */
-  readonly routers: readonly RouterObservation[]
+  readonly routers: readonly RouterPortProbeResult[]
   /** The return route and the reverse path filter's result, by source prefix. */
   readonly returnPath: ReturnPathObservation
   /** Whether the Service's endpoints accept connections from this node. */
   readonly endpoints: EndpointsObservation
   /** The BGP sessions, with probes of the peers that are down. */
-  readonly sessions: SessionsObservation
+  readonly sessions: BgpSessionsObservation
 }
 
 /** A node's network interfaces and neighbor entries, as reported by the `interfaces` probe. */
@@ -122,7 +122,7 @@ export interface ObservedNeighbor {
 }
 
 /** The result of resolving one Service address on one interface. */
-export interface ResolutionObservation {
+export interface NeighborResolutionObservation {
   readonly address: string
   readonly interface: string
   /** The MAC of the probing interface. */
@@ -144,11 +144,11 @@ export interface ResolutionObservation {
 export interface NeighborExchange {
   readonly requestsSent: number
   /** The replies, in order of arrival. */
-  readonly replies: readonly ObservedReply[]
+  readonly replies: readonly ObservedNeighborReply[]
 }
 
 /** An ARP reply or a Neighbor Advertisement. */
-export interface ObservedReply {
+export interface ObservedNeighborReply {
   readonly mac: string
   /** The node that has this MAC, if gossip knows it. */
   readonly node?: string
@@ -157,16 +157,16 @@ export interface ObservedReply {
 }
 
 /** The request counters of one address since the layer 2 thread started. */
-export interface RequestCounters {
+export interface NeighborRequestCounters {
   readonly address: string
   readonly requestsReceived: number
   readonly repliesSent: number
   /** The counts of the probe requests that other speakers sent, by sender and interface. They are cumulative. */
-  readonly probes: readonly ProbeCounters[]
+  readonly probes: readonly ReceivedProbeCounters[]
 }
 
 /** The requests that the announcing node received from one probing node on one interface, and its replies. */
-export interface ProbeCounters {
+export interface ReceivedProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
   readonly interface: string
@@ -200,7 +200,7 @@ export interface ConnectionAttempt {
 }
 
 /** One SYN or empty UDP datagram for a port of the Service. A TCP connection is never completed. */
-export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, ServicePort {
+export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, ServicePort {
   readonly address: string
   readonly source?: string
   readonly interface: string
@@ -214,7 +214,7 @@ export interface PortObservation extends Omit<ConnectionAttempt, "outcome">, Ser
 }
 
 /** A port probe that was sent through a router that has a BGP session with this node. */
-export interface RouterObservation extends PortObservation {
+export interface RouterPortProbeResult extends PortProbeResult {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly router: string
@@ -235,13 +235,13 @@ export interface IngressInterface {
   readonly interface: string
   readonly rpFilter: number
   /** The return routes by IPv4 source prefix. The longest prefix comes first, so the first match applies. */
-  readonly sources: readonly SourceRoute[]
+  readonly sources: readonly ReturnRouteForPrefix[]
   /** The number of routes that were omitted because of the size limit. */
   readonly omittedSources: number
 }
 
 /** How a node treats packets from one source prefix, and how it routes the replies. */
-export interface SourceRoute {
+export interface ReturnRouteForPrefix {
   /** The source prefix, such as `203.0.113.0/30` or `0.0.0.0/0`. It is the destination of one of this node's routes. */
   readonly prefix: string
   /** True if packets from this prefix pass the reverse path filter of the interface. */
@@ -253,13 +253,13 @@ export interface SourceRoute {
 
 /** The results of TCP connections from one node to a Service's endpoints, as reported by the `endpoints` probe. */
 export interface EndpointsObservation {
-  readonly endpoints: readonly ObservedEndpoint[]
+  readonly endpoints: readonly EndpointConnectionResult[]
   /** The number of endpoint ports that were not probed, because there are more than the limit. */
   readonly omitted: number
 }
 
 /** The result of connecting to one TCP port of an endpoint. */
-export interface ObservedEndpoint extends ConnectionAttempt {
+export interface EndpointConnectionResult extends ConnectionAttempt {
   readonly address: string
   readonly port: number
   /** The node of the endpoint. */
@@ -269,12 +269,12 @@ export interface ObservedEndpoint extends ConnectionAttempt {
 }
 
 /** The state of a speaker's BGP sessions, as reported by the `sessions` probe. */
-export interface SessionsObservation {
-  readonly sessions: readonly ObservedSession[]
+export interface BgpSessionsObservation {
+  readonly sessions: readonly ObservedBgpSession[]
 }
 
 /** The state of one BGP session of a speaker. */
-export interface ObservedSession {
+export interface ObservedBgpSession {
   /** The name of the BGPPeer. */
   readonly peer: string
   readonly address: string

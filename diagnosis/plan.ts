@@ -1,6 +1,6 @@
 import type { DiagnosisInput } from "./input.ts"
 import type { ProbeName } from "./observations.ts"
-import { listCandidates } from "./steps/unannounced/reasons.ts"
+import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
 /** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
@@ -71,7 +71,7 @@ function selectResolvers(
   speakers: readonly string[],
 ): readonly string[] {
   const selected = pool?.l2Advertisements.flatMap(({ nodes }) => [...nodes]) ?? []
-  return deduplicate([...listCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
+  return deduplicate([...listElectionCandidates(announced.verdicts.get(leader)), ...selected, ...speakers])
     .filter((node) => node !== leader && speakers.includes(node))
     .slice(0, resolverCount)
 }

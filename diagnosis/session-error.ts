@@ -1,17 +1,17 @@
-import { ceaseSubcode, errorCode, notificationNames, openSubcode } from "../protocols/bgp/iana.ts"
+import { ceaseSubcode, bgpErrorCode, notificationNames, openErrorSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
 import type { FailureSummary } from "./summary-line.ts"
 import { describeUnreachableAddresses } from "./text.ts"
 
 /** The cause of a failed BGP session. `reason` is a clause such as "because the hold timer expired", or empty if unknown. */
-export interface SessionCause<Known extends DiagnosisCause = DiagnosisCause> {
+export interface BgpSessionDownCause<Known extends DiagnosisCause = DiagnosisCause> {
   readonly cause: Known
   readonly certainty?: "probable"
   readonly reason: string
 }
 
 /** The causes that a session's last error can show, without a test connection. */
-export type SessionErrorCause = Extract<
+export type BgpSessionErrorCause = Extract<
   DiagnosisCause,
   | "bgp-wrong-as"
   | "bgp-shut-down-by-router"
@@ -31,15 +31,15 @@ interface FailedSession {
 }
 
 /** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
-export const summarizeMissingSession = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
+export const summarizeBgpSessionDown = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
   effect: describeUnreachableAddresses(addresses),
-  reason: describeMissingSession(session, classifyNotification(session) ?? classifyLastAttempt(session)),
+  reason: describeBgpSessionDown(session, classifyBgpNotification(session) ?? classifyBgpConnectionError(session)),
 })
 
 /** Formats the clause "the BGP session to PEER is down", followed by the cause if it is known. */
-export const describeMissingSession = (
+export const describeBgpSessionDown = (
   { peer, address }: Pick<FailedSession, "peer" | "address">,
-  { reason }: SessionCause,
+  { reason }: BgpSessionDownCause,
 ): string =>
   `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reason === "" ? "" : `, ${reason}`}`
 
@@ -49,21 +49,26 @@ const getSubcodeName = (code: number, subcode: number): string => notificationNa
  * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
  * recognizes.
  */
-export function classifyNotification({
+export function classifyBgpNotification({
   lastError = "",
-}: Pick<FailedSession, "lastError">): SessionCause<SessionErrorCause> | undefined {
+}: Pick<FailedSession, "lastError">): BgpSessionDownCause<BgpSessionErrorCause> | undefined {
   const hasSubcode = (code: number, ...subcodes: readonly number[]): boolean =>
     subcodes.some((subcode) => lastError.includes(getSubcodeName(code, subcode)))
-  const { open, cease, holdTimer } = errorCode
-  if (hasSubcode(open, openSubcode.badPeerAs))
+  const { open, cease, holdTimer } = bgpErrorCode
+  if (hasSubcode(open, openErrorSubcode.badPeerAs))
     return { cause: "bgp-wrong-as", reason: "because the AS numbers do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
     return { cause: "bgp-shut-down-by-router", reason: "because the router has shut it down" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
     return { cause: "bgp-refused-by-router", reason: "because the router rejects this neighbor" }
   if (
-    hasSubcode(open, openSubcode.badIdentifier, openSubcode.unacceptableHoldTime, openSubcode.unsupportedCapability) ||
-    hasSubcode(open, openSubcode.unsupportedVersion, openSubcode.unsupportedParameter)
+    hasSubcode(
+      open,
+      openErrorSubcode.badIdentifier,
+      openErrorSubcode.unacceptableHoldTime,
+      openErrorSubcode.unsupportedCapability,
+    ) ||
+    hasSubcode(open, openErrorSubcode.unsupportedVersion, openErrorSubcode.unsupportedParameter)
   )
     return { cause: "bgp-not-agreed", reason: "because an OPEN message was rejected" }
   if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
@@ -72,10 +77,10 @@ export function classifyNotification({
 }
 
 /** Derives the cause from the error of the last connection attempt. */
-export function classifyLastAttempt({
+export function classifyBgpConnectionError({
   port = 179,
   lastError = "",
-}: Pick<FailedSession, "port" | "lastError">): SessionCause<SessionErrorCause> {
+}: Pick<FailedSession, "port" | "lastError">): BgpSessionDownCause<BgpSessionErrorCause> {
   if (/refused/i.test(lastError))
     return { cause: "bgp-port-closed", reason: `because connections to port ${port} are refused` }
   if (/closed the connection|reset/i.test(lastError))

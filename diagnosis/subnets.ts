@@ -2,7 +2,7 @@ import { parseIp } from "../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../protocols/prefix.ts"
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservedInterface } from "./observations.ts"
-import { getObservation } from "./checks.ts"
+import { getProbeObservation } from "./checks.ts"
 
 /** Returns the first of the CIDR texts that contains the address. */
 export function findSubnet(address: string, cidrs: readonly string[]): Prefix | undefined {
@@ -15,10 +15,10 @@ export const isSameFamily = (a: string, b: string): boolean => a.includes(":") =
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
 export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>
-  getObservation(input, node, "interfaces")?.interfaces ?? []
+  getProbeObservation(input, node, "interfaces")?.interfaces ?? []
 
 /** Returns the node's interfaces in the subnet of the address. Ignores /32 and /128 addresses, as on `kube-ipvs0`. */
-export const findAttachedInterfaces = (
+export const findInterfacesInSubnet = (
   input: DiagnosisInput,
   node: string,
   address: string,
@@ -33,6 +33,6 @@ export const findAttachedInterfaces = (
 
 /** Returns the subnet in which the node reaches the address directly, or undefined if it has no such interface. */
 export function findAttachedSubnet(input: DiagnosisInput, node: string, address: string): Prefix | undefined {
-  const cidrs = findAttachedInterfaces(input, node, address).flatMap(({ addresses }) => addresses)
+  const cidrs = findInterfacesInSubnet(input, node, address).flatMap(({ addresses }) => addresses)
   return findSubnet(address, cidrs)
 }

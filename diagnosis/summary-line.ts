@@ -7,19 +7,19 @@ export interface FailureSummary {
 }
 
 /** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
-export const summarizeLostReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
+export const summarizeLostNeighborReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const summarizeLostRequests = (address: string, leader: string): FailureSummary => ({
+export const summarizeLostNeighborRequests = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
-export const summarizeSilentLeader = (address: string, leader: string): FailureSummary => ({
+export const summarizeLeaderNotReplying = (address: string, leader: string): FailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
 })

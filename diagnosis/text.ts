@@ -16,7 +16,7 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
  * Returns true if `protocol` applies to this address. The result is false only for a Service with addresses from two pools, if
  * the pool of this address is advertised only with the other protocol.
  */
-export function usesProtocol(
+export function isAddressAnnouncedBy(
   { pool }: { readonly pool?: ServicePool },
   address: string,
   protocol: "layer2" | "bgp",

@@ -1,11 +1,11 @@
 import { findAnnotationWarnings } from "./annotations.ts"
 import { listDisruptionWarnings } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { explainNoBgp } from "./steps/unannounced/bgp.ts"
+import { explainNoBgpAnnouncement } from "./steps/unannounced/bgp.ts"
 import { listServiceAddresses, formatList, pluralize, selectSingularOrPlural } from "./text.ts"
 
 /** Lists the problems that do not break the Service at this moment. */
-export const collectWarnings = (input: DiagnosisInput): readonly string[] => [
+export const collectDiagnosisWarnings = (input: DiagnosisInput): readonly string[] => [
   ...findAnnotationWarnings(input.service),
   ...listDisruptionWarnings(input),
   ...listNodeAddressWarnings(input),
@@ -59,7 +59,7 @@ function listNodeAddressWarnings(input: DiagnosisInput): readonly string[] {
 function listUnusedBgpWarnings(input: DiagnosisInput): readonly string[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined || bgp.length > 0 || !input.pool?.bgpAdvertisements.length) return []
-  const finding = explainNoBgp(input, [...verdicts.values()])
+  const finding = explainNoBgpAnnouncement(input, [...verdicts.values()])
   const isIntended = finding === undefined || finding.cause === "advertisement-for-other-services"
   return isIntended ? [] : [`the address is not announced by BGP because ${finding.reason}`]
 }

@@ -8,7 +8,7 @@ const version = 0x20080522
  * Makes the calling thread's permitted capabilities effective. The image sets only the permitted bits on Node's file,
  * because effective bits would prevent the start in a container that lacks one of them.
  */
-export function usePermittedCapabilities(): SyscallResult<void> {
+export function enablePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
   header.writeUInt32LE(version, 0)
   // Two structs, each with the effective, permitted and inheritable sets.

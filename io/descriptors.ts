@@ -8,7 +8,7 @@ import { closeDescriptor } from "./system-calls.ts"
  * A slot holds the descriptor plus one, or 0. A worker that is terminated between opening and recording a descriptor
  * leaks it.
  */
-export class DescriptorTable {
+export class FileDescriptorTable {
   readonly #slots: Int32Array
 
   constructor(shared: SharedArrayBuffer) {
@@ -40,7 +40,7 @@ export class DescriptorTable {
 }
 
 /** Allocates the shared table for one thread's descriptors. */
-export function createDescriptorTable(capacity = 8192): SharedArrayBuffer {
+export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }
 

@@ -1,9 +1,14 @@
 import { readFileSync } from "node:fs"
-import { errno, addressFamily, netlinkType } from "./linux.ts"
+import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
 import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
-import { queryNetlink, dumpNetlink, enableStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
-import { encodeInputRouteLookup, decodeUnicastRoute, encodeRouteDump, type UnicastRoute } from "./netlink-routes.ts"
-import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
+import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
+import {
+  encodeInputRouteLookup,
+  decodeUnicastRoute,
+  encodeRouteDumpRequest,
+  type UnicastRoute,
+} from "./netlink-routes.ts"
+import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { type RouteLookupResult, createKernelRoutingApi } from "./routing.ts"
 import { readTcpCounters } from "./tcp-counters.ts"
 
@@ -15,7 +20,7 @@ export interface InterfaceSysctls {
   readonly proxyArp: boolean
 }
 
-/** Reads the node's network configuration. Its methods are documented at `Environment.host` in `supervision/environment.ts`. */
+/** Reads the node's network configuration. Its methods are documented at `ActorEnvironment.host` in `supervision/environment.ts`. */
 export interface HostNetworkReader {
   settings(interfaceName: string): SyscallResult<InterfaceSysctls>
   neighbours(limit: number): SyscallResult<readonly KernelNeighbour[]>
@@ -48,11 +53,11 @@ export const hostNetworkReader: HostNetworkReader = {
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {
-      enableStrictChecking(fd)
+      enableNetlinkStrictChecking(fd)
       return dumpNetlink(
         fd,
-        encodeRouteDump(addressFamily.ipv4, anyProtocol),
-        netlinkType.newRoute,
+        encodeRouteDumpRequest(addressFamily.ipv4, anyProtocol),
+        netlinkMessageType.newRoute,
         decodeUnicastRoute,
         "routes",
         limit,
@@ -76,8 +81,8 @@ const readSysctl = (interfaceName: string, name: string): number =>
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `checking the reverse path to ${from}`
   const request = encodeInputRouteLookup(from, to, interfaceIndex)
-  if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
-  const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkType.newRoute, operation))
+  if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
+  const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }
   // A rejected packet gives EINVAL since Linux 6.14, and EXDEV before.
   return ["EINVAL", "EXDEV"].includes(response.error.code) ? { ok: true, value: false } : response

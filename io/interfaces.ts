@@ -1,15 +1,15 @@
-import { setOrDelete, takeSetValues } from "../common/collections.ts"
-import type { DescriptorTable } from "./descriptors.ts"
-import { addressFamily, netlinkRoute, netlinkType, socketType } from "./linux.ts"
+import { setOrDelete, drainSet } from "../common/collections.ts"
+import type { FileDescriptorTable } from "./descriptors.ts"
+import { addressFamily, netlinkRouteProtocol, netlinkMessageType, socketType } from "./linux.ts"
 import {
-  decodeAddress,
-  decodeLink,
-  encodeDumpRequest,
+  decodeNetlinkAddress,
+  decodeNetlinkLink,
+  encodeNetlinkDumpRequest,
   encodeLinkRequest,
   type LinkAddress,
   type NetlinkLink,
 } from "./netlink.ts"
-import { bindNetlink, dumpNetlink, enableStrictChecking } from "./netlink-socket.ts"
+import { bindNetlink, dumpNetlink, enableNetlinkStrictChecking } from "./netlink-socket.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { openSocket } from "./socket.ts"
 
@@ -23,25 +23,36 @@ export interface NetworkInterface extends NetlinkLink {
  * link, if it exists.
  */
 export function listInterfaces(
-  descriptors: DescriptorTable,
+  descriptors: FileDescriptorTable,
   index?: number,
 ): SyscallResult<readonly NetworkInterface[]> {
-  const opened = openSocket(descriptors, addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
+  const opened = openSocket(
+    descriptors,
+    addressFamily.netlink,
+    socketType.raw | socketType.closeOnExec,
+    netlinkRouteProtocol,
+  )
   if (!opened.ok) return opened
   const fd = opened.value
   try {
     const bound = bindNetlink(fd, 0)
     if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
-    enableStrictChecking(fd)
-    const encodeRequest = (type: Parameters<typeof encodeDumpRequest>[0]): Uint8Array =>
-      index === undefined ? encodeDumpRequest(type) : encodeLinkRequest(type, index)
-    const links = dumpNetlink(fd, encodeRequest(netlinkType.getLink), netlinkType.newLink, decodeLink, "interfaces")
+    enableNetlinkStrictChecking(fd)
+    const encodeRequest = (type: Parameters<typeof encodeNetlinkDumpRequest>[0]): Uint8Array =>
+      index === undefined ? encodeNetlinkDumpRequest(type) : encodeLinkRequest(type, index)
+    const links = dumpNetlink(
+      fd,
+      encodeRequest(netlinkMessageType.getLink),
+      netlinkMessageType.newLink,
+      decodeNetlinkLink,
+      "interfaces",
+    )
     if (!links.ok) return links.error.code === "ENODEV" ? { ok: true, value: [] } : links
     const addresses = dumpNetlink(
       fd,
-      encodeRequest(netlinkType.getAddress),
-      netlinkType.newAddress,
-      decodeAddress,
+      encodeRequest(netlinkMessageType.getAddress),
+      netlinkMessageType.newAddress,
+      decodeNetlinkAddress,
       "interfaces",
     )
     if (!addresses.ok) return addresses
@@ -59,12 +70,12 @@ const maxAgeMs = 60_000
 
 /** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */
 export class InterfaceCache {
-  readonly #descriptors: DescriptorTable
+  readonly #descriptors: FileDescriptorTable
   readonly #stale = new Set<number>()
   #links = new Map<number, NetworkInterface>()
   #expiresMs = 0
 
-  constructor(descriptors: DescriptorTable) {
+  constructor(descriptors: FileDescriptorTable) {
     this.#descriptors = descriptors
   }
 
@@ -75,7 +86,7 @@ export class InterfaceCache {
   }
 
   list(): SyscallResult<readonly NetworkInterface[]> {
-    const stale = takeSetValues(this.#stale)
+    const stale = drainSet(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)

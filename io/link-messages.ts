@@ -1,16 +1,24 @@
 import { networkInterfaces } from "node:os"
 import { encodeSocketAddress } from "./ip-address.ts"
-import { errno, addressFamily, ipv6Option, socketLevel, messageFlag, socketProtocol, socketType } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { bind, closeDescriptor, interfaceIndex, socket, transmitTo } from "./system-calls.ts"
-import { toMissingDeviceFailure, setIntegerOption, setTcpOptions } from "./tcp-options.ts"
+import {
+  errno,
+  addressFamily,
+  ipv6Option,
+  socketLevel,
+  socketMessageFlag,
+  socketProtocol,
+  socketType,
+} from "./linux.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { bind, closeDescriptor, getInterfaceIndexByName, socket, sendToSocketAddress } from "./system-calls.ts"
+import { toMissingDeviceFailure, setIntegerSocketOption, setTcpOptions } from "./tcp-options.ts"
 
 /**
  * Sends an ICMPv6 message to ff02::1 on `device`. The source is link-local, as Router Advertisements require (RFC 4861
  * §6.1.2). Needs CAP_NET_RAW.
  */
-export function sendToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
-  const index = interfaceIndex(device)
+export function sendIcmpv6ToAllNodes(device: string, message: Uint8Array): SyscallResult<void> {
+  const index = getInterfaceIndexByName(device)
   if (index <= 0) return toMissingDeviceFailure(device)
   const source = networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))
   if (source === undefined) {
@@ -40,30 +48,32 @@ export function withIcmpv6Socket(
     socketType.raw | socketType.nonBlocking | socketType.closeOnExec,
     socketProtocol.icmpv6,
   )
-  if (fd < 0) return toPlainSyscallFailure("opening an ICMPv6 socket", fd)
+  if (fd < 0) return toSyscallFailureWithoutErrnoName("opening an ICMPv6 socket", fd)
   try {
     const bound = setTcpOptions(fd, { device }, "::")
     if (!bound.ok) return bound
     // A hop limit of 255 proves that the message comes from this link (RFC 4861 §6.1).
-    const hops = setIntegerOption(fd, socketLevel.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
+    const hops = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.multicastHops, 255, "the hop limit of ICMPv6")
     if (!hops.ok) return hops
     // This host must not receive its own Router Advertisements.
-    const loop = setIntegerOption(fd, socketLevel.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
+    const loop = setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.multicastLoop, 0, "IPV6_MULTICAST_LOOP")
     if (!loop.ok) return loop
     return use({
       bindTo(address) {
         const at = encodeScopedAddress(address, index)
         const result = at === undefined ? errno.invalid : bind(fd, at, at.length)
         return result < 0
-          ? toPlainSyscallFailure(`sending from ${address} on interface "${device}"`, result)
+          ? toSyscallFailureWithoutErrnoName(`sending from ${address} on interface "${device}"`, result)
           : syscallSuccess
       },
       send(bytes, to) {
         const at = encodeScopedAddress(to, index)
         const result =
-          at === undefined ? errno.invalid : transmitTo(fd, bytes, bytes.length, messageFlag.noSignal, at, at.length)
+          at === undefined
+            ? errno.invalid
+            : sendToSocketAddress(fd, bytes, bytes.length, socketMessageFlag.noSignal, at, at.length)
         return result < 0
-          ? toPlainSyscallFailure(`sending ICMPv6 to ${to} on interface "${device}"`, result)
+          ? toSyscallFailureWithoutErrnoName(`sending ICMPv6 to ${to} on interface "${device}"`, result)
           : syscallSuccess
       },
     })

@@ -1,12 +1,20 @@
-import { errno, addressFamily, messageFlag, netlinkGroup, netlinkRoute, netlinkType, socketType } from "./linux.ts"
+import {
+  errno,
+  addressFamily,
+  socketMessageFlag,
+  netlinkGroup,
+  netlinkRouteProtocol,
+  netlinkMessageType,
+  socketType,
+} from "./linux.ts"
 import { bindNetlink } from "./netlink-socket.ts"
 import { readDeletedLinkIndex, readLinkIndex, splitNetlinkMessages } from "./netlink.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, PollLoop } from "./poll-loop.ts"
+import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { receive } from "./system-calls.ts"
+import { receiveFromSocket } from "./system-calls.ts"
 
-export interface LinkEvents {
+export interface LinkEventHandlers {
   /**
    * Called after links or addresses have changed, at most once per loop iteration. It has no details, because events
    * can be lost (ENOBUFS).
@@ -25,9 +33,9 @@ const maxDatagramsPerRead = 64
 const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function monitorLinks(loop: PollLoop, on: LinkEvents): SyscallResult<Cancel> {
+export function monitorLinks(loop: PollLoop, on: LinkEventHandlers): SyscallResult<CancelFunction> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
-  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRoute)
+  const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRouteProtocol)
   if (!opened.ok) return opened
   const fd = opened.value
   const bound = bindNetlink(fd, groups)
@@ -50,10 +58,10 @@ export function monitorLinks(loop: PollLoop, on: LinkEvents): SyscallResult<Canc
 }
 
 /** Reads pending events and returns the indexes of deleted interfaces. */
-function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
+function drain(fd: number, buffer: Uint8Array, on: LinkEventHandlers): number[] {
   const removed: number[] = []
   for (let i = 0; i < maxDatagramsPerRead; i++) {
-    const length = receive(fd, buffer, buffer.length, messageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, buffer.length, socketMessageFlag.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
       on.touched(undefined)
@@ -61,7 +69,7 @@ function drain(fd: number, buffer: Uint8Array, on: LinkEvents): number[] {
     }
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
       on.touched(readLinkIndex(body))
-      const index = type === netlinkType.delLink ? readDeletedLinkIndex(body) : undefined
+      const index = type === netlinkMessageType.delLink ? readDeletedLinkIndex(body) : undefined
       if (index !== undefined) removed.push(index)
     }
   }

@@ -1,7 +1,7 @@
 import { withIcmpv6Socket } from "./link-messages.ts"
 import { listNeighbours } from "./neighbours.ts"
 import type { SyscallResult } from "./outcome.ts"
-import { interfaceIndex } from "./system-calls.ts"
+import { getInterfaceIndexByName } from "./system-calls.ts"
 import { toMissingDeviceFailure } from "./tcp-options.ts"
 
 /**
@@ -9,7 +9,7 @@ import { toMissingDeviceFailure } from "./tcp-options.ts"
  * Router Advertisements in its neighbor table (RFC 4861 §6.3.4), even if it does not accept their configuration.
  */
 export function discoverRouter(device: string): SyscallResult<string> {
-  const index = interfaceIndex(device)
+  const index = getInterfaceIndexByName(device)
   if (index <= 0) return toMissingDeviceFailure(device)
   const solicited = solicit(device, index)
   const found = listNeighbours("ipv6")

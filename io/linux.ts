@@ -12,8 +12,8 @@ export const socketOption = {
   bindToDevice: 25,
   attachFilter: 26,
 } as const
-export const packetOption = { addMembership: 1, dropMembership: 2 } as const
-export const packetMembership = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
+export const packetSocketOption = { addMembership: 1, dropMembership: 2 } as const
+export const packetMembershipType = { multicast: 0, promiscuous: 1, "all-multicast": 2 } as const
 export const ipOption = { typeOfService: 1, ttl: 2, packetInfo: 8, receiveTtl: 12, minimumTtl: 21 } as const
 export const ipv6Option = {
   unicastHops: 16,
@@ -30,7 +30,7 @@ export const ipv6Option = {
   minimumHopCount: 73,
 } as const
 export const tcpOption = { md5Signature: 14, addAuthenticationKey: 38, removeAuthenticationKey: 39 } as const
-export const messageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
+export const socketMessageFlag = { doNotWait: 0x40, noSignal: 0x4000 } as const
 export const socketProtocol = { icmpv6: 58 } as const
 /** The EtherTypes to which packet sockets bind. `all` (ETH_P_ALL) also matches outgoing frames. */
 export const etherType = { all: 0x0003, ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 0x88b5 } as const
@@ -55,7 +55,7 @@ export const errno = {
   noProtocolOption: -92,
 } as const
 
-export const netlinkRoute = 0
+export const netlinkRouteProtocol = 0
 export const netlinkOption = { strictCheck: 12 } as const
 export const netlinkGroup = { link: 1, ipv4Address: 0x10, ipv6Address: 0x100 } as const
 export const netlinkFlag = {
@@ -66,7 +66,7 @@ export const netlinkFlag = {
   exclusive: 0x200,
   create: 0x400,
 } as const
-export const netlinkType = {
+export const netlinkMessageType = {
   error: 2,
   done: 3,
   newLink: 16,
@@ -84,7 +84,7 @@ export const netlinkType = {
   getRule: 34,
 } as const
 export const linkAttribute = { address: 1, name: 3, master: 10 } as const
-export const addressAttribute = { address: 1, local: 2, flags: 8 } as const
+export const netlinkAddressAttribute = { address: 1, local: 2, flags: 8 } as const
 export const routeAttribute = {
   destination: 1,
   source: 2,
@@ -97,8 +97,14 @@ export const routeAttribute = {
   via: 18,
 } as const
 export const routeType = { unicast: 1, local: 2 } as const
-export const ruleAttribute = { source: 2, priority: 6, suppressPrefixLength: 14, table: 15, protocol: 21 } as const
-export const ruleAction = { toTable: 1 } as const
+export const routingRuleAttribute = {
+  source: 2,
+  priority: 6,
+  suppressPrefixLength: 14,
+  table: 15,
+  protocol: 21,
+} as const
+export const routingRuleAction = { toTable: 1 } as const
 export const neighbourAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
 export const neighbourFlag = { router: 0x80 } as const
 export const neighbourState = {
@@ -112,4 +118,4 @@ export const neighbourState = {
   permanent: 0x80,
 } as const
 export const linkFlag = { up: 1, broadcast: 2, loopback: 8, noArp: 0x80, lowerUp: 0x10000 } as const
-export const addressFlag = { dadFailed: 8, tentative: 0x40 } as const
+export const netlinkAddressFlag = { dadFailed: 8, tentative: 0x40 } as const

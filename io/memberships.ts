@@ -1,4 +1,12 @@
-import { errno, addressFamily, ipv6Option, socketLevel, packetMembership, packetOption, socketType } from "./linux.ts"
+import {
+  errno,
+  addressFamily,
+  ipv6Option,
+  socketLevel,
+  packetMembershipType,
+  packetSocketOption,
+  socketType,
+} from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
@@ -26,11 +34,11 @@ export class MulticastMemberships {
   join(mac: Uint8Array): SyscallResult<void> {
     const key = mac.join(":")
     if (this.#joined.has(key)) return syscallSuccess
-    const added = this.#setLinkLayer(packetOption.addMembership, mac)
+    const added = this.#setLinkLayer(packetSocketOption.addMembership, mac)
     if (added < 0) return toSyscallFailure("joining an Ethernet multicast group", added)
     const listened = this.#listen(mac)
     if (!listened.ok) {
-      this.#setLinkLayer(packetOption.dropMembership, mac)
+      this.#setLinkLayer(packetSocketOption.dropMembership, mac)
       return listened
     }
     this.#joined.set(key, listened.value)
@@ -41,7 +49,7 @@ export class MulticastMemberships {
     const key = mac.join(":")
     const udpFd = this.#joined.get(key)
     if (!this.#joined.delete(key)) return
-    this.#setLinkLayer(packetOption.dropMembership, mac)
+    this.#setLinkLayer(packetSocketOption.dropMembership, mac)
     if (udpFd !== undefined) this.#setGroup(udpFd, ipv6Option.leaveGroup, mac)
   }
 
@@ -77,7 +85,7 @@ export class MulticastMemberships {
   }
 
   #setLinkLayer(option: number, mac: Uint8Array): number {
-    const request = encodeMembershipRequest(this.#interfaceIndex, "multicast", mac)
+    const request = encodePacketMembershipRequest(this.#interfaceIndex, "multicast", mac)
     return setsockopt(this.#packetFd, socketLevel.packet, option, request, request.length)
   }
 
@@ -92,14 +100,14 @@ export class MulticastMemberships {
 }
 
 /** Encodes a struct packet_mreq: interface, type, address length and address. */
-export function encodeMembershipRequest(
+export function encodePacketMembershipRequest(
   interfaceIndex: number,
-  type: keyof typeof packetMembership,
+  type: keyof typeof packetMembershipType,
   mac: Uint8Array = new Uint8Array(),
 ): Buffer {
   const request = Buffer.alloc(16)
   request.writeInt32LE(interfaceIndex, 0)
-  request.writeUInt16LE(packetMembership[type], 4)
+  request.writeUInt16LE(packetMembershipType[type], 4)
   request.writeUInt16LE(mac.length, 6)
   request.set(mac.subarray(0, 8), 8)
   return request

@@ -1,5 +1,12 @@
 import { formatAddress } from "./ip-address.ts"
-import { addressFamily, neighbourAttribute, neighbourFlag, neighbourState, netlinkFlag, netlinkType } from "./linux.ts"
+import {
+  addressFamily,
+  neighbourAttribute,
+  neighbourFlag,
+  neighbourState,
+  netlinkFlag,
+  netlinkMessageType,
+} from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 import { dumpNetlink, withNetlinkSocket } from "./netlink-socket.ts"
 import type { SyscallResult } from "./outcome.ts"
@@ -26,11 +33,11 @@ export function listNeighbours(
 ): SyscallResult<readonly KernelNeighbour[]> {
   const request = Buffer.alloc(headerLength + neighbourLength)
   request.writeUInt32LE(request.length, 0)
-  request.writeUInt16LE(netlinkType.getNeighbour, 4)
+  request.writeUInt16LE(netlinkMessageType.getNeighbour, 4)
   request.writeUInt16LE(netlinkFlag.request | netlinkFlag.dump, 6)
   request.writeUInt8(family === undefined ? 0 : addressFamily[family], headerLength)
   return withNetlinkSocket((fd) =>
-    dumpNetlink(fd, request, netlinkType.newNeighbour, decodeNeighbour, "neighbours", limit),
+    dumpNetlink(fd, request, netlinkMessageType.newNeighbour, decodeNeighbour, "neighbours", limit),
   )
 }
 

@@ -3,11 +3,11 @@ import { parseAddressBytes, formatAddress } from "./ip-address.ts"
 import {
   addressFamily,
   netlinkFlag,
-  netlinkType,
+  netlinkMessageType,
   routeAttribute,
   routeType,
-  ruleAction,
-  ruleAttribute,
+  routingRuleAction,
+  routingRuleAttribute,
 } from "./linux.ts"
 import { decodeNetlinkAttributes } from "./netlink.ts"
 
@@ -29,7 +29,7 @@ export interface KernelRoute {
 }
 
 /** A policy rule that selects a table by source prefix. */
-export interface KernelRule {
+export interface KernelRoutingRule {
   readonly from: string
   readonly table: number
   readonly priority: number
@@ -69,8 +69,8 @@ export function encodeRouteRequest(
   ]
   const flags = netlinkFlag.create | netlinkFlag.replace
   return action === "set"
-    ? encodeMessage(netlinkType.newRoute, flags, [body, ...attributes])
-    : encodeMessage(netlinkType.delRoute, 0, [body, ...attributes])
+    ? encodeMessage(netlinkMessageType.newRoute, flags, [body, ...attributes])
+    : encodeMessage(netlinkMessageType.delRoute, 0, [body, ...attributes])
 }
 
 function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffer[]): readonly Buffer[] {
@@ -100,9 +100,9 @@ function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer 
 }
 
 /** Encodes RTM_NEWRULE or RTM_DELRULE. Returns undefined if the prefix is invalid. */
-export function encodeRuleRequest(
+export function encodeRoutingRuleRequest(
   action: "set" | "remove",
-  { from, table, priority, suppressPrefixLength }: KernelRule,
+  { from, table, priority, suppressPrefixLength }: KernelRoutingRule,
   protocol: number,
 ): Uint8Array | undefined {
   const source = parsePrefixBytes(from)
@@ -111,34 +111,34 @@ export function encodeRuleRequest(
   body.writeUInt8(source.family, 0)
   body.writeUInt8(source.length, 2)
   body.writeUInt8(table < compatibleTable ? table : 0, 4)
-  body.writeUInt8(ruleAction.toTable, 7)
+  body.writeUInt8(routingRuleAction.toTable, 7)
   const parts = [
     body,
-    ...(source.length === 0 ? [] : [encodeAttribute(ruleAttribute.source, source.bytes)]),
-    encodeAttribute(ruleAttribute.priority, encodeNumber(priority)),
-    encodeAttribute(ruleAttribute.table, encodeNumber(table)),
-    encodeAttribute(ruleAttribute.protocol, Uint8Array.of(protocol)),
+    ...(source.length === 0 ? [] : [encodeAttribute(routingRuleAttribute.source, source.bytes)]),
+    encodeAttribute(routingRuleAttribute.priority, encodeNumber(priority)),
+    encodeAttribute(routingRuleAttribute.table, encodeNumber(table)),
+    encodeAttribute(routingRuleAttribute.protocol, Uint8Array.of(protocol)),
     ...(suppressPrefixLength === undefined
       ? []
-      : [encodeAttribute(ruleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
+      : [encodeAttribute(routingRuleAttribute.suppressPrefixLength, encodeNumber(suppressPrefixLength))]),
   ]
   return action === "set"
-    ? encodeMessage(netlinkType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
-    : encodeMessage(netlinkType.delRule, 0, parts)
+    ? encodeMessage(netlinkMessageType.newRule, netlinkFlag.create | netlinkFlag.exclusive, parts)
+    : encodeMessage(netlinkMessageType.delRule, 0, parts)
 }
 
 /** Encodes a dump request for the routes of one family and protocol. Kernels before 4.20 ignore the protocol. */
-export function encodeRouteDump(family: number, protocol: number): Uint8Array {
+export function encodeRouteDumpRequest(family: number, protocol: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
   body.writeUInt8(protocol, 5)
-  return encodeMessage(netlinkType.getRoute, netlinkFlag.dump, [body])
+  return encodeMessage(netlinkMessageType.getRoute, netlinkFlag.dump, [body])
 }
 
-export function encodeRuleDump(family: number): Uint8Array {
+export function encodeRoutingRuleDumpRequest(family: number): Uint8Array {
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(family, 0)
-  return encodeMessage(netlinkType.getRule, netlinkFlag.dump, [body])
+  return encodeMessage(netlinkMessageType.getRule, netlinkFlag.dump, [body])
 }
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
@@ -151,7 +151,7 @@ export function encodeRouteLookup(address: string, interfaceIndex: number | unde
   const parts = [body, encodeAttribute(routeAttribute.destination, bytes)]
   if (interfaceIndex !== undefined)
     parts.push(encodeAttribute(routeAttribute.outInterface, encodeNumber(interfaceIndex)))
-  return encodeMessage(netlinkType.getRoute, 0, parts)
+  return encodeMessage(netlinkMessageType.getRoute, 0, parts)
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
@@ -162,7 +162,7 @@ export function encodeInputRouteLookup(from: string, to: string, interfaceIndex:
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
   body.writeUInt8(source.length * 8, 1)
   body.writeUInt8(source.length * 8, 2)
-  return encodeMessage(netlinkType.getRoute, 0, [
+  return encodeMessage(netlinkMessageType.getRoute, 0, [
     body,
     encodeAttribute(routeAttribute.destination, destination),
     encodeAttribute(routeAttribute.source, source),
@@ -184,18 +184,18 @@ export function decodeUnicastRoute(body: DataView): UnicastRoute | undefined {
   const route = decodeRoute(body)
   if (route?.type !== routeType.unicast) return undefined
   const [hop] = route.nextHops
-  const interfaceIndex = hop?.interfaceIndex ?? readOutputInterface(body)
+  const interfaceIndex = hop?.interfaceIndex ?? readRouteOutputInterface(body)
   if (interfaceIndex === undefined) return undefined
   return omitUndefined({ prefix: route.prefix, interfaceIndex, gateway: hop?.gateway })
 }
 
-export interface DecodedRoute extends KernelRoute {
+export interface DecodedKernelRoute extends KernelRoute {
   readonly protocol: number
   readonly type: number
 }
 
 /** Decodes an rtmsg, without next hops that lack a gateway. Returns undefined if it is truncated or not an IP route. */
-export function decodeRoute(body: DataView): DecodedRoute | undefined {
+export function decodeRoute(body: DataView): DecodedKernelRoute | undefined {
   if (body.byteLength < bodyLength) return undefined
   const family = body.getUint8(0)
   if (family !== addressFamily.ipv4 && family !== addressFamily.ipv6) return undefined
@@ -217,7 +217,7 @@ export function decodeRoute(body: DataView): DecodedRoute | undefined {
 }
 
 /** Returns the RTA_OIF of a route, or undefined if it has none. */
-export const readOutputInterface = (body: DataView): number | undefined =>
+export const readRouteOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined
     : decodeNumber(decodeNetlinkAttributes(body, bodyLength).get(routeAttribute.outInterface))
@@ -243,17 +243,17 @@ function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | un
 }
 
 /** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
-export function decodeRule(body: DataView): (KernelRule & { readonly protocol: number }) | undefined {
-  if (body.byteLength < bodyLength || body.getUint8(7) !== ruleAction.toTable) return undefined
+export function decodeRoutingRule(body: DataView): (KernelRoutingRule & { readonly protocol: number }) | undefined {
+  if (body.byteLength < bodyLength || body.getUint8(7) !== routingRuleAction.toTable) return undefined
   const attributes = decodeNetlinkAttributes(body, bodyLength)
-  const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(ruleAttribute.source))
+  const from = formatPrefix(body.getUint8(0), body.getUint8(2), attributes.get(routingRuleAttribute.source))
   if (from === undefined) return undefined
-  const suppress = decodeNumber(attributes.get(ruleAttribute.suppressPrefixLength))
+  const suppress = decodeNumber(attributes.get(routingRuleAttribute.suppressPrefixLength))
   return omitUndefined({
     from,
-    table: decodeNumber(attributes.get(ruleAttribute.table)) ?? body.getUint8(4),
-    priority: decodeNumber(attributes.get(ruleAttribute.priority)) ?? 0,
-    protocol: attributes.get(ruleAttribute.protocol)?.[0] ?? 0,
+    table: decodeNumber(attributes.get(routingRuleAttribute.table)) ?? body.getUint8(4),
+    priority: decodeNumber(attributes.get(routingRuleAttribute.priority)) ?? 0,
+    protocol: attributes.get(routingRuleAttribute.protocol)?.[0] ?? 0,
     // The kernel reports an unset value as 0xffffffff.
     suppressPrefixLength: suppress === 0xffff_ffff ? undefined : suppress,
   })
@@ -300,11 +300,11 @@ function encodeMessage(type: number, flags: number, parts: readonly Uint8Array[]
 }
 
 /** Sets the sequence number of a request in place, and returns the request. */
-export function setSequenceNumber(request: Uint8Array, sequenceNumber: number): Uint8Array {
+export function setNetlinkSequenceNumber(request: Uint8Array, sequenceNumber: number): Uint8Array {
   new DataView(request.buffer, request.byteOffset).setUint32(8, sequenceNumber, true)
   return request
 }
 
 /** Returns the sequence number of the request that an NLMSG_ERROR refers to. */
-export const readFailedSequenceNumber = (body: DataView): number =>
+export const readNetlinkErrorSequenceNumber = (body: DataView): number =>
   body.byteLength < 16 ? 0 : body.getUint32(12, true)

@@ -2,16 +2,16 @@ import {
   errno,
   addressFamily,
   socketLevel,
-  messageFlag,
+  socketMessageFlag,
   netlinkFlag,
   netlinkOption,
-  netlinkRoute,
-  netlinkType,
+  netlinkRouteProtocol,
+  netlinkMessageType,
   socketType,
 } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages, type NetlinkMessage } from "./netlink.ts"
-import { type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { bind, closeDescriptor, receive, setsockopt, socket, transmit } from "./system-calls.ts"
+import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { bind, closeDescriptor, receiveFromSocket, setsockopt, socket, sendOnSocket } from "./system-calls.ts"
 
 /** The size of the receive buffer. It is large enough for any datagram of a netlink dump. */
 export const netlinkBufferBytes = 65_536
@@ -21,11 +21,11 @@ const attempts = 5
 
 /** Opens an rtnetlink socket, calls `use` synchronously, and closes the socket. */
 export function withNetlinkSocket<T>(use: (fd: number) => SyscallResult<T>): SyscallResult<T> {
-  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRoute)
-  if (fd < 0) return toPlainSyscallFailure("opening a netlink socket", fd)
+  const fd = socket(addressFamily.netlink, socketType.raw | socketType.closeOnExec, netlinkRouteProtocol)
+  if (fd < 0) return toSyscallFailureWithoutErrnoName("opening a netlink socket", fd)
   try {
     const bound = bindNetlink(fd, 0)
-    return bound < 0 ? toPlainSyscallFailure("binding a netlink socket", bound) : use(fd)
+    return bound < 0 ? toSyscallFailureWithoutErrnoName("binding a netlink socket", bound) : use(fd)
   } finally {
     closeDescriptor(fd)
   }
@@ -40,7 +40,7 @@ export function bindNetlink(fd: number, groups: number): number {
 }
 
 /** Enables NETLINK_GET_STRICT_CHK, so that the kernel applies the filters in dump requests. Old kernels ignore this option. */
-export function enableStrictChecking(fd: number): void {
+export function enableNetlinkStrictChecking(fd: number): void {
   setsockopt(fd, socketLevel.netlink, netlinkOption.strictCheck, Uint8Array.of(1, 0, 0, 0), 4)
 }
 
@@ -58,17 +58,21 @@ export function dumpNetlink<T>(
 ): SyscallResult<T[]> {
   const isDump = (Buffer.from(request).readUInt16LE(6) & netlinkFlag.dump) !== 0
   for (let attempt = 1; ; attempt++) {
-    const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-    if (sent < 0) return toPlainSyscallFailure(`requesting ${subject}`, sent)
+    const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
+    if (sent < 0) return toSyscallFailureWithoutErrnoName(`requesting ${subject}`, sent)
     let left = limit
-    const found = readResponse(fd, (message) => !isDump || message.type === netlinkType.done || --left <= 0, subject)
+    const found = readResponse(
+      fd,
+      (message) => !isDump || message.type === netlinkMessageType.done || --left <= 0,
+      subject,
+    )
     if (!found.ok) return found
     const wasInterrupted = found.value.some(({ flags }) => (flags & netlinkFlag.dumpInterrupted) !== 0)
     if (wasInterrupted && attempt < attempts && left > 0) continue
-    const failed = found.value.find((message) => message.type === netlinkType.error)
+    const failed = found.value.find((message) => message.type === netlinkMessageType.error)
     // ENOENT means that the address family or table does not exist.
     if (failed !== undefined && readNetlinkError(failed.body) !== errno.noEntry) {
-      return toPlainSyscallFailure(`reading ${subject}`, readNetlinkError(failed.body))
+      return toSyscallFailureWithoutErrnoName(`reading ${subject}`, readNetlinkError(failed.body))
     }
     const values = found.value.filter((message) => message.type === type).map(({ body }) => decode(body))
     return { ok: true, value: values.filter((value) => value !== undefined) }
@@ -82,13 +86,16 @@ export function queryNetlink(
   type: number,
   operation: string,
 ): SyscallResult<DataView> {
-  const sent = transmit(fd, request, request.length, messageFlag.noSignal)
-  if (sent < 0) return toPlainSyscallFailure(operation, sent)
+  const sent = sendOnSocket(fd, request, request.length, socketMessageFlag.noSignal)
+  if (sent < 0) return toSyscallFailureWithoutErrnoName(operation, sent)
   const answered = readResponse(fd, (message) => message.type === type, "an answer")
   if (!answered.ok) return answered
   const [answer] = answered.value
   if (answer?.type === type) return { ok: true, value: answer.body }
-  return toPlainSyscallFailure(operation, answer === undefined ? errno.noEntry : readNetlinkError(answer.body))
+  return toSyscallFailureWithoutErrnoName(
+    operation,
+    answer === undefined ? errno.noEntry : readNetlinkError(answer.body),
+  )
 }
 
 /** Reads all parts of a response. It never blocks, because the kernel builds each part during the read. */
@@ -99,12 +106,12 @@ function readResponse(
 ): SyscallResult<NetlinkMessage[]> {
   const all: NetlinkMessage[] = []
   for (;;) {
-    const length = receive(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
-    if (length < 0) return toPlainSyscallFailure(`reading ${subject}`, length)
+    if (length < 0) return toSyscallFailureWithoutErrnoName(`reading ${subject}`, length)
     for (const message of splitNetlinkMessages(buffer.slice(0, length))) {
       all.push(message)
-      if (isLast(message) || message.type === netlinkType.error) return { ok: true, value: all }
+      if (isLast(message) || message.type === netlinkMessageType.error) return { ok: true, value: all }
     }
   }
 }

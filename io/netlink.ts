@@ -1,6 +1,13 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { stringifyIp } from "ip-bigint"
-import { addressAttribute, addressFlag, linkAttribute, linkFlag, netlinkFlag, netlinkType } from "./linux.ts"
+import {
+  netlinkAddressAttribute,
+  netlinkAddressFlag,
+  linkAttribute,
+  linkFlag,
+  netlinkFlag,
+  netlinkMessageType,
+} from "./linux.ts"
 
 /** An rtnetlink message (RFC 3549 §3). All numbers are in host byte order. */
 export interface NetlinkMessage {
@@ -16,8 +23,10 @@ const addressLength = 8
 const align = (length: number): number => (length + 3) & ~3
 
 /** Encodes a dump request for all links or addresses. */
-export function encodeDumpRequest(type: typeof netlinkType.getLink | typeof netlinkType.getAddress): Uint8Array {
-  const length = headerLength + (type === netlinkType.getLink ? linkLength : addressLength)
+export function encodeNetlinkDumpRequest(
+  type: typeof netlinkMessageType.getLink | typeof netlinkMessageType.getAddress,
+): Uint8Array {
+  const length = headerLength + (type === netlinkMessageType.getLink ? linkLength : addressLength)
   const bytes = Buffer.alloc(length)
   bytes.writeUInt32LE(length, 0)
   bytes.writeUInt16LE(type, 4)
@@ -27,9 +36,9 @@ export function encodeDumpRequest(type: typeof netlinkType.getLink | typeof netl
 }
 
 /** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
-export function encodeLinkRequest(type: Parameters<typeof encodeDumpRequest>[0], index: number): Uint8Array {
-  const bytes = Buffer.from(encodeDumpRequest(type))
-  if (type === netlinkType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
+export function encodeLinkRequest(type: Parameters<typeof encodeNetlinkDumpRequest>[0], index: number): Uint8Array {
+  const bytes = Buffer.from(encodeNetlinkDumpRequest(type))
+  if (type === netlinkMessageType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
   bytes.writeInt32LE(index, headerLength + 4)
   return bytes
 }
@@ -71,7 +80,7 @@ export interface NetlinkLink {
 }
 
 /** Decodes an ifinfomsg. Returns undefined if it is truncated or has no name. */
-export function decodeLink(body: DataView): NetlinkLink | undefined {
+export function decodeNetlinkLink(body: DataView): NetlinkLink | undefined {
   if (body.byteLength < linkLength) return undefined
   const attributes = decodeNetlinkAttributes(body, linkLength)
   const name = attributes.get(linkAttribute.name)
@@ -109,18 +118,20 @@ export interface LinkAddress {
 }
 
 /** Decodes an ifaddrmsg. On a point-to-point link, IFA_ADDRESS is the peer and IFA_LOCAL is the local address. */
-export function decodeAddress(body: DataView): LinkAddress | undefined {
+export function decodeNetlinkAddress(body: DataView): LinkAddress | undefined {
   if (body.byteLength < addressLength) return undefined
   const attributes = decodeNetlinkAttributes(body, addressLength)
-  const address = formatLinkAddress(attributes.get(addressAttribute.local) ?? attributes.get(addressAttribute.address))
+  const address = formatLinkAddress(
+    attributes.get(netlinkAddressAttribute.local) ?? attributes.get(netlinkAddressAttribute.address),
+  )
   if (address === undefined) return undefined
-  const wide = attributes.get(addressAttribute.flags)
+  const wide = attributes.get(netlinkAddressAttribute.flags)
   const flags = wide?.length === 4 ? Buffer.from(wide).readUInt32LE(0) : body.getUint8(2)
   return {
     index: body.getUint32(4, true),
     address,
     prefixLength: body.getUint8(1),
-    tentative: (flags & (addressFlag.tentative | addressFlag.dadFailed)) !== 0,
+    tentative: (flags & (netlinkAddressFlag.tentative | netlinkAddressFlag.dadFailed)) !== 0,
   }
 }
 

@@ -27,6 +27,6 @@ export function toSystemError(operation: string, result: number): SystemError {
 }
 
 /** Like `toSyscallFailure`, but without the errno name in the message. */
-export function toPlainSyscallFailure(operation: string, result: number): SyscallFailure {
+export function toSyscallFailureWithoutErrnoName(operation: string, result: number): SyscallFailure {
   return err({ code: getSystemErrorName(result), message: `${operation}: ${getSystemErrorMessage(result)}` })
 }

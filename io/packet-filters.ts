@@ -153,9 +153,9 @@ const filters = {
   "connection-ipv6": connections6,
 }
 
-export type FrameKind = keyof typeof filters
+export type PacketFilterKind = keyof typeof filters
 
-export const buildFilterProgram = (frames: FrameKind, interfaceIndex: number): Buffer =>
+export const buildBpfFilterProgram = (frames: PacketFilterKind, interfaceIndex: number): Buffer =>
   assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[frames]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {

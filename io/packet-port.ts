@@ -2,15 +2,15 @@ import type { CaptureFilter } from "./capture-filter.ts"
 import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
-import { openPacketSocket, type PacketFilter, type PacketHandlers, type PacketSocket } from "./packet-socket.ts"
-import type { Cancel, PollLoop } from "./poll-loop.ts"
+import { openPacketSocket, type PacketFilter, type PacketSocketHandlers, type PacketSocket } from "./packet-socket.ts"
+import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 
-/** The API for packet sockets. Its methods are documented at `Environment.packets` in `supervision/environment.ts`. */
+/** The API for packet sockets. Its methods are documented at `ActorEnvironment.packets` in `supervision/environment.ts`. */
 export interface PacketSocketApi {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
-  watchInterfaces(changed: () => void): SyscallResult<Cancel>
-  open(at: PacketFilter, on: PacketHandlers): SyscallResult<PacketSocket>
-  capture(at: CaptureFilter, on: PacketHandlers): SyscallResult<PacketSocket>
+  watchInterfaces(changed: () => void): SyscallResult<CancelFunction>
+  open(at: PacketFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
+  capture(at: CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
 }
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
@@ -18,7 +18,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
   const watchers = new Set<() => void>()
   const sockets = new Set<PacketSocket>()
   const cache = new InterfaceCache(loop.descriptors)
-  let stopMonitor: Cancel | undefined
+  let stopMonitor: CancelFunction | undefined
 
   /**
    * Starts the netlink link monitor on first use. It is needed because a packet socket does not report that its interface was
@@ -46,7 +46,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
     stopMonitor = undefined
   }
 
-  const open = (at: PacketFilter | CaptureFilter, on: PacketHandlers): SyscallResult<PacketSocket> => {
+  const open = (at: PacketFilter | CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket> => {
     const monitor = ensureMonitor()
     if (!monitor.ok) return monitor
     const opened = openPacketSocket(loop, at, on, (socket) => {

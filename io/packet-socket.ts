@@ -4,12 +4,12 @@ import {
   etherType,
   addressFamily,
   socketLevel,
-  messageFlag,
-  packetOption,
+  socketMessageFlag,
+  packetSocketOption,
   socketOption,
   socketType,
 } from "./linux.ts"
-import { MulticastMemberships, encodeMembershipRequest } from "./memberships.ts"
+import { MulticastMemberships, encodePacketMembershipRequest } from "./memberships.ts"
 import {
   syscallSuccess,
   toSyscallFailure,
@@ -18,20 +18,20 @@ import {
   type SystemError,
   toSystemError,
 } from "./outcome.ts"
-import { buildFilterProgram, type FrameKind } from "./packet-filters.ts"
+import { buildBpfFilterProgram, type PacketFilterKind } from "./packet-filters.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferAddress, bind, receive, setsockopt, transmit } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
 
 /** Selects the interface and the frames that a packet socket receives. */
 export interface PacketFilter {
   readonly interfaceIndex: number
-  readonly frames: FrameKind
+  readonly frames: PacketFilterKind
   readonly receive?: "all-multicast" | "promiscuous"
 }
 
 /** The callbacks of a packet socket. */
-export interface PacketHandlers {
+export interface PacketSocketHandlers {
   /** Called for each received frame. The bytes are valid only during the call. */
   frame(bytes: Uint8Array): void
   /** Called when all frames that had arrived are read. During a flood it is called after `maxFramesPerRead` frames. */
@@ -49,7 +49,7 @@ export class PacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
   readonly #loop: PollLoop
-  readonly #on: PacketHandlers
+  readonly #on: PacketSocketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
   readonly #onClosed: (socket: PacketSocket) => void
@@ -62,7 +62,7 @@ export class PacketSocket {
     fd: number,
     interfaceIndex: number,
     loop: PollLoop,
-    on: PacketHandlers,
+    on: PacketSocketHandlers,
     onClosed: (socket: PacketSocket) => void,
   ) {
     this.#fd = fd
@@ -80,7 +80,12 @@ export class PacketSocket {
     // Copy the frame into a reused buffer. Passing a small array to a system call would make V8 allocate off-heap memory each
     // time.
     this.#out.set(frame)
-    const sent = transmit(this.#fd, this.#out, frame.length, messageFlag.doNotWait | messageFlag.noSignal)
+    const sent = sendOnSocket(
+      this.#fd,
+      this.#out,
+      frame.length,
+      socketMessageFlag.doNotWait | socketMessageFlag.noSignal,
+    )
     return sent < 0 ? toSyscallFailure("sending a frame", sent) : syscallSuccess
   }
 
@@ -112,7 +117,7 @@ export class PacketSocket {
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
   #read(): void {
     for (let i = 0; i < maxFramesPerRead && this.#isOpen; i++) {
-      const length = receive(this.#fd, this.#in, maxFrameBytes, messageFlag.doNotWait)
+      const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlag.doNotWait)
       if (length === errno.again) break
       if (length >= 0) this.#on.frame(this.#in.subarray(0, length))
       else if (length !== errno.intr) this.#on.error(toSystemError("receiving frames", length))
@@ -128,7 +133,7 @@ export class PacketSocket {
 export function openPacketSocket(
   loop: PollLoop,
   at: PacketFilter | CaptureFilter,
-  on: PacketHandlers,
+  on: PacketSocketHandlers,
   onClosed: (socket: PacketSocket) => void,
 ): SyscallResult<PacketSocket> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
@@ -139,7 +144,7 @@ export function openPacketSocket(
   setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
     "frames" in at
-      ? (attachFilter(fd, buildFilterProgram(at.frames, at.interfaceIndex)) ??
+      ? (attachFilter(fd, buildBpfFilterProgram(at.frames, at.interfaceIndex)) ??
         setReceiveMode(fd, at) ??
         bindTo(fd, at.interfaceIndex, etherTypeByFrames[at.frames]))
       : (attachFilter(fd, compileCaptureFilter(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))
@@ -160,8 +165,8 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
 function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
-  const request = encodeMembershipRequest(interfaceIndex, receive)
-  const result = setsockopt(fd, socketLevel.packet, packetOption.addMembership, request, request.length)
+  const request = encodePacketMembershipRequest(interfaceIndex, receive)
+  const result = setsockopt(fd, socketLevel.packet, packetSocketOption.addMembership, request, request.length)
   return result < 0 ? toSyscallFailure(`setting interface ${interfaceIndex} to ${receive}`, result) : undefined
 }
 

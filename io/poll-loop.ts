@@ -1,11 +1,11 @@
-import { DescriptorTable, createDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
+import { FileDescriptorTable, createFileDescriptorTable, closeLeakedDescriptors } from "./descriptors.ts"
 import { errno, pollEvent } from "./linux.ts"
 import { toSystemError } from "./outcome.ts"
-import { PollSet } from "./poll-set.ts"
+import { EpollSet } from "./poll-set.ts"
 import { getEventLoopDescriptor, poll } from "./system-calls.ts"
 
 /** Cancels a timer or a subscription. */
-export type Cancel = () => void
+export type CancelFunction = () => void
 
 interface Entry {
   readonly fd: number
@@ -24,7 +24,7 @@ const entryShorts = 4
 const maxWaitMs = 1000
 /**
  * The maximum number of descriptors that are passed to `ppoll` directly. Any further descriptors are polled through epoll
- * (`PollSet`), which costs one more system call per packet.
+ * (`EpollSet`), which costs one more system call per packet.
  */
 const maxPolled = 24
 
@@ -34,7 +34,7 @@ const maxPolled = 24
  * `ppoll`, so the thread must use this loop's `timers` and `immediate`.
  */
 export class PollLoop {
-  readonly descriptors: DescriptorTable
+  readonly descriptors: FileDescriptorTable
   #entries: readonly Entry[] = []
   #pollEntries = new Uint8Array(entryLength)
   #events = new Int16Array(this.#pollEntries.buffer)
@@ -44,17 +44,17 @@ export class PollLoop {
   readonly #wake = getEventLoopDescriptor()
   readonly #timers: Timer[] = []
   #immediates: { run: (() => void) | undefined }[] = []
-  #overflow: PollSet | undefined
+  #overflow: EpollSet | undefined
   #isRunning = false
 
-  constructor(descriptors: DescriptorTable) {
+  constructor(descriptors: FileDescriptorTable) {
     this.descriptors = descriptors
     this.#layOut()
   }
 
-  /** Timers with sub-millisecond precision. Actors on this thread use them as `Environment.timers`. */
+  /** Timers with sub-millisecond precision. Actors on this thread use them as `ActorEnvironment.timers`. */
   readonly timers = {
-    after: (delayMs: number, run: () => unknown): Cancel => {
+    after: (delayMs: number, run: () => unknown): CancelFunction => {
       const timer = { atMs: performance.now() + Math.max(0, delayMs), run }
       const later = this.#timers.findIndex((other) => other.atMs > timer.atMs)
       this.#timers.splice(later < 0 ? this.#timers.length : later, 0, timer)
@@ -65,8 +65,8 @@ export class PollLoop {
     },
   }
 
-  /** Schedules a callback for the next iteration of the loop. Actors on this thread use it as `Environment.immediate`. */
-  readonly immediate = (run: () => void): Cancel => {
+  /** Schedules a callback for the next iteration of the loop. Actors on this thread use it as `ActorEnvironment.immediate`. */
+  readonly immediate = (run: () => void): CancelFunction => {
     const entry: { run: (() => void) | undefined } = { run }
     this.#immediates.push(entry)
     return () => {
@@ -78,16 +78,16 @@ export class PollLoop {
    * Calls `ready` while the descriptor is readable or has an error (level-triggered). `ready` must read from it, but
    * only a bounded number of packets.
    */
-  add(fd: number, ready: () => void): Cancel {
+  add(fd: number, ready: () => void): CancelFunction {
     if (this.#entries.length < maxPolled) return this.#addPolled(fd, ready)
     if (this.#overflow === undefined) {
-      const overflow = (this.#overflow = PollSet.open(this.descriptors))
+      const overflow = (this.#overflow = EpollSet.open(this.descriptors))
       if (overflow !== undefined) this.#addPolled(overflow.fd, () => overflow.dispatch())
     }
     return this.#overflow?.add(fd, ready) ?? this.#addPolled(fd, ready)
   }
 
-  #addPolled(fd: number, ready: () => void): Cancel {
+  #addPolled(fd: number, ready: () => void): CancelFunction {
     const entry = { fd, ready, isLive: true }
     this.#entries = [...this.#entries, entry]
     this.#layOut()
@@ -186,9 +186,9 @@ export class PollLoop {
  * Creates and starts the loop of the current worker thread. It first closes the `descriptors` that a previous worker
  * left open. Without a shared table, a terminated thread leaks its sockets.
  */
-export function createPollLoop(descriptors: SharedArrayBuffer = createDescriptorTable()): PollLoop {
+export function createPollLoop(descriptors: SharedArrayBuffer = createFileDescriptorTable()): PollLoop {
   closeLeakedDescriptors(descriptors)
-  const loop = new PollLoop(new DescriptorTable(descriptors))
+  const loop = new PollLoop(new FileDescriptorTable(descriptors))
   loop.start()
   return loop
 }

@@ -1,4 +1,4 @@
-import type { DescriptorTable } from "./descriptors.ts"
+import type { FileDescriptorTable } from "./descriptors.ts"
 import { pollEvent, socketType } from "./linux.ts"
 import { closeDescriptor, epollControl, epollCreate, epollWait } from "./system-calls.ts"
 
@@ -11,7 +11,7 @@ const operation = { add: 1, delete: 2 }
  * A set of descriptors that is polled through one epoll descriptor. The cost of `ppoll` grows with the number of all
  * descriptors, but that of epoll only with the number of ready ones.
  */
-export class PollSet {
+export class EpollSet {
   readonly fd: number
   readonly #handlers = new Map<number, () => void>()
   readonly #events = new Int32Array(maxEvents * eventWords)
@@ -21,10 +21,10 @@ export class PollSet {
   }
 
   /** Creates the set. Returns undefined if the kernel refuses or the descriptor table is full. */
-  static open(descriptors: DescriptorTable): PollSet | undefined {
+  static open(descriptors: FileDescriptorTable): EpollSet | undefined {
     const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined
-    if (descriptors.keep(fd)) return new PollSet(fd)
+    if (descriptors.keep(fd)) return new EpollSet(fd)
     closeDescriptor(fd)
     return undefined
   }

@@ -1,8 +1,8 @@
 import v8 from "node:v8"
 import { rlimitRttime, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
-import type { Cancel, PollLoop } from "./poll-loop.ts"
-import { setLimit, setScheduler } from "./system-calls.ts"
+import type { CancelFunction, PollLoop } from "./poll-loop.ts"
+import { setResourceLimit, setScheduler } from "./system-calls.ts"
 
 /** The share of a core that the thread may use in one second. If it uses more, it loses real-time priority. */
 const maxCpuShare = 0.1
@@ -15,7 +15,7 @@ const lowLoadSeconds = 10
  */
 const maxRunSeconds = 10
 
-export interface PriorityChange {
+export interface ThreadPriorityChange {
   readonly isRealTime: boolean
   /** The share of a core that the thread used in the last second. */
   readonly share: number
@@ -30,8 +30,8 @@ export interface PriorityChange {
  */
 export class ThreadPriority {
   readonly #timers: PollLoop["timers"]
-  readonly #onChange: (change: PriorityChange) => void
-  #cancelCheck: Cancel | undefined
+  readonly #onChange: (change: ThreadPriorityChange) => void
+  #cancelCheck: CancelFunction | undefined
   #isRealTime = false
   #usedMs = 0
   #checkedMs = 0
@@ -40,7 +40,7 @@ export class ThreadPriority {
   constructor(
     timers: PollLoop["timers"],
     /** Called when the thread loses or regains real-time priority because of its CPU use. */
-    onChange: (change: PriorityChange) => void,
+    onChange: (change: ThreadPriorityChange) => void,
   ) {
     this.#timers = timers
     this.#onChange = onChange
@@ -65,7 +65,7 @@ export class ThreadPriority {
   #setPolicy(isRealTime: boolean): SyscallResult<void> {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setLimit(rlimitRttime, new Uint8Array(seconds.buffer))
+      const limited = setResourceLimit(rlimitRttime, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("setting the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]

@@ -1,36 +1,36 @@
-import { errno, addressFamily, messageFlag, netlinkType, routeType } from "./linux.ts"
+import { errno, addressFamily, socketMessageFlag, netlinkMessageType, routeType } from "./linux.ts"
 import { readNetlinkError, splitNetlinkMessages } from "./netlink.ts"
 import {
   decodeRoute,
-  decodeRule,
+  decodeRoutingRule,
   type KernelRoute,
-  type KernelRule,
-  readFailedSequenceNumber,
+  type KernelRoutingRule,
+  readNetlinkErrorSequenceNumber,
   encodeRouteLookup,
-  setSequenceNumber,
-  readOutputInterface,
-  encodeRouteDump,
+  setNetlinkSequenceNumber,
+  readRouteOutputInterface,
+  encodeRouteDumpRequest,
   encodeRouteRequest,
-  encodeRuleDump,
-  encodeRuleRequest,
+  encodeRoutingRuleDumpRequest,
+  encodeRoutingRuleRequest,
 } from "./netlink-routes.ts"
 import {
   queryNetlink,
   netlinkBufferBytes,
   dumpNetlink,
-  enableStrictChecking,
+  enableNetlinkStrictChecking,
   withNetlinkSocket,
 } from "./netlink-socket.ts"
-import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { interfaceIndex, receive, transmit } from "./system-calls.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { getInterfaceIndexByName, receiveFromSocket, sendOnSocket } from "./system-calls.ts"
 
 /** One change to the kernel's routes or policy rules. */
 export type RoutingChange =
   /** Adds a route, and replaces any with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
-  | { readonly kind: "set-rule"; readonly rule: KernelRule }
-  | { readonly kind: "remove-rule"; readonly rule: KernelRule }
+  | { readonly kind: "set-rule"; readonly rule: KernelRoutingRule }
+  | { readonly kind: "remove-rule"; readonly rule: KernelRoutingRule }
 
 /** The result of a route lookup. */
 export interface RouteLookupResult {
@@ -42,7 +42,7 @@ export interface RouteLookupResult {
 /** Reads and changes the kernel's routes and policy rules. Changes need CAP_NET_ADMIN. */
 export interface KernelRoutingApi {
   /** Lists the routes and rules of both families that carry Troupe's routing protocol number. */
-  listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
+  listOwned(): SyscallResult<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly SyscallResult<void>[]
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
@@ -61,13 +61,23 @@ const batchSize = 128
 
 function listOwned(protocol: number): ReturnType<KernelRoutingApi["listOwned"]> {
   return withNetlinkSocket((fd) => {
-    enableStrictChecking(fd)
+    enableNetlinkStrictChecking(fd)
     const routes: KernelRoute[] = []
-    const rules: KernelRule[] = []
+    const rules: KernelRoutingRule[] = []
     for (const family of [addressFamily.ipv4, addressFamily.ipv6]) {
-      const familyRoutes = dumpNetlink(fd, encodeRouteDump(family, protocol), netlinkType.newRoute, decodeRoute)
+      const familyRoutes = dumpNetlink(
+        fd,
+        encodeRouteDumpRequest(family, protocol),
+        netlinkMessageType.newRoute,
+        decodeRoute,
+      )
       if (!familyRoutes.ok) return familyRoutes
-      const familyRules = dumpNetlink(fd, encodeRuleDump(family), netlinkType.newRule, decodeRule)
+      const familyRules = dumpNetlink(
+        fd,
+        encodeRoutingRuleDumpRequest(family),
+        netlinkMessageType.newRule,
+        decodeRoutingRule,
+      )
       if (!familyRules.ok) return familyRules
       for (const { protocol: owner, type: _, ...route } of familyRoutes.value)
         if (owner === protocol) routes.push(route)
@@ -95,18 +105,20 @@ function applyBatch(
 ): SyscallResult<readonly SyscallResult<void>[]> {
   const requests = batch.map((change, i) => {
     const request = encodeChange(change, protocol)
-    return request === undefined ? undefined : setSequenceNumber(request, i)
+    return request === undefined ? undefined : setNetlinkSequenceNumber(request, i)
   })
   const bytes = Buffer.concat(requests.filter((request) => request !== undefined))
-  const sent = bytes.length === 0 ? 0 : transmit(fd, bytes, bytes.length, messageFlag.noSignal)
-  if (sent < 0) return toPlainSyscallFailure("changing routes", sent)
+  const sent = bytes.length === 0 ? 0 : sendOnSocket(fd, bytes, bytes.length, socketMessageFlag.noSignal)
+  if (sent < 0) return toSyscallFailureWithoutErrnoName("changing routes", sent)
   const failed = readFailures(fd)
   if (!failed.ok) return failed
   const outcomes = batch.map((change, i) => {
     const result = requests[i] === undefined ? errno.invalid : (failed.value.get(i) ?? 0)
     const alreadyAppliedCodes = change.kind === "set-rule" ? [errno.exists] : [errno.noProcess, errno.noEntry]
     const isHarmless = change.kind !== "set-route" && alreadyAppliedCodes.some((code) => code === result)
-    return result === 0 || isHarmless ? syscallSuccess : toPlainSyscallFailure(describeChange(change), result)
+    return result === 0 || isHarmless
+      ? syscallSuccess
+      : toSyscallFailureWithoutErrnoName(describeChange(change), result)
   })
   return { ok: true, value: outcomes }
 }
@@ -116,12 +128,12 @@ function readFailures(fd: number): SyscallResult<ReadonlyMap<number, number>> {
   const found = new Map<number, number>()
   const buffer = new Uint8Array(netlinkBufferBytes)
   for (;;) {
-    const length = receive(fd, buffer, netlinkBufferBytes, messageFlag.doNotWait)
+    const length = receiveFromSocket(fd, buffer, netlinkBufferBytes, socketMessageFlag.doNotWait)
     if (length === errno.intr) continue
     if (length === errno.again) return { ok: true, value: found }
-    if (length < 0) return toPlainSyscallFailure("changing routes", length)
+    if (length < 0) return toSyscallFailureWithoutErrnoName("changing routes", length)
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      if (type === netlinkType.error) found.set(readFailedSequenceNumber(body), readNetlinkError(body))
+      if (type === netlinkMessageType.error) found.set(readNetlinkErrorSequenceNumber(body), readNetlinkError(body))
     }
   }
 }
@@ -133,9 +145,9 @@ function encodeChange(change: RoutingChange, protocol: number): Uint8Array | und
     case "remove-route":
       return encodeRouteRequest("remove", change.route, protocol)
     case "set-rule":
-      return encodeRuleRequest("set", change.rule, protocol)
+      return encodeRoutingRuleRequest("set", change.rule, protocol)
     case "remove-rule":
-      return encodeRuleRequest("remove", change.rule, protocol)
+      return encodeRoutingRuleRequest("remove", change.rule, protocol)
   }
 }
 
@@ -147,13 +159,14 @@ function describeChange(change: RoutingChange): string {
 }
 
 function reach(address: string, device?: string): SyscallResult<RouteLookupResult> {
-  const index = device === undefined ? undefined : interfaceIndex(device)
+  const index = device === undefined ? undefined : getInterfaceIndexByName(device)
   const operation = `looking up the route to ${address}`
-  if (index !== undefined && index <= 0) return toPlainSyscallFailure(`${operation} by "${device}"`, errno.noDevice)
+  if (index !== undefined && index <= 0)
+    return toSyscallFailureWithoutErrnoName(`${operation} by "${device}"`, errno.noDevice)
   const request = encodeRouteLookup(address, index)
-  if (request === undefined) return toPlainSyscallFailure(operation, errno.invalid)
+  if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   return withNetlinkSocket((fd) => {
-    const answer = queryNetlink(fd, request, netlinkType.newRoute, operation)
+    const answer = queryNetlink(fd, request, netlinkMessageType.newRoute, operation)
     return answer.ok ? decodeLookupResult(answer.value, address) : answer
   })
 }
@@ -161,7 +174,7 @@ function reach(address: string, device?: string): SyscallResult<RouteLookupResul
 function decodeLookupResult(body: DataView, address: string): SyscallResult<RouteLookupResult> {
   const route = decodeRoute(body)
   const [hop] = route?.nextHops ?? []
-  const out = readOutputInterface(body)
+  const out = readRouteOutputInterface(body)
   if (route?.type === routeType.local) {
     return { ok: false, error: { code: "EADDRINUSE", message: `${address} is an address of this host` } }
   }

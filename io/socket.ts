@@ -1,11 +1,11 @@
-import type { DescriptorTable } from "./descriptors.ts"
+import type { FileDescriptorTable } from "./descriptors.ts"
 import { errno } from "./linux.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeDescriptor, socket } from "./system-calls.ts"
 
 /** Opens a socket and records it in the thread's table. Close it with `descriptors.close`. */
 export function openSocket(
-  descriptors: DescriptorTable,
+  descriptors: FileDescriptorTable,
   family: number,
   type: number,
   protocol: number,

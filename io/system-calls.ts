@@ -31,13 +31,13 @@ export const listen = bindFunction<[fd: number, backlog: number]>("int listen(in
 export const setsockopt = bindFunction<[fd: number, level: number, name: number, value: Uint8Array, length: number]>(
   "int setsockopt(int fd, int level, int name, const void *value, uint32_t length)",
 )
-export const receive = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
+export const receiveFromSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t recv(int fd, void *bytes, size_t length, int flags)",
 )
-export const transmit = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
+export const sendOnSocket = bindFunction<[fd: number, bytes: Uint8Array, length: number, flags: number]>(
   "intptr_t send(int fd, const void *bytes, size_t length, int flags)",
 )
-export const transmitTo = bindFunction<
+export const sendToSocketAddress = bindFunction<
   [fd: number, bytes: Uint8Array, length: number, flags: number, address: Uint8Array, addressLength: number]
 >("intptr_t sendto(int fd, const void *bytes, size_t length, int flags, const void *address, uint32_t addressLength)")
 /** recvmsg(2). `message` is a struct msghdr. */
@@ -45,7 +45,7 @@ export const receiveMessage = bindFunction<[fd: number, message: Uint8Array, fla
   "intptr_t recvmsg(int fd, void *message, int flags)",
 )
 /** Returns the index of an interface, or 0 if it does not exist. */
-export const interfaceIndex = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
+export const getInterfaceIndexByName = bindFunction<[name: string]>("unsigned int if_nametoindex(const char *name)")
 export const closeDescriptor = bindFunction<[fd: number]>("int close(int fd)")
 /** sched_setscheduler(2). Thread 0 is the calling thread. */
 export const setScheduler = bindFunction<[thread: number, policy: number, parameters: Uint8Array]>(
@@ -59,12 +59,12 @@ export const setCapabilities = bindFunction<[header: Uint8Array, data: Uint8Arra
   "int capset(void *header, const void *data)",
 )
 /** setrlimit(2). `limit` is a struct rlimit. */
-export const setLimit = bindFunction<[resource: number, limit: Uint8Array]>(
+export const setResourceLimit = bindFunction<[resource: number, limit: Uint8Array]>(
   "int setrlimit(int resource, const void *limit)",
 )
 
 /** malloc_trim(3). Returns 1 if it released memory to the system. */
-export const trimMemory = bindFunction<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
+export const mallocTrim = bindFunction<[keptBytes: number]>("int malloc_trim(size_t keptBytes)")
 
 /** madvise(2). Tells the kernel how a memory range will be used. */
 export const adviseMemory = bindFunction<[address: bigint, length: number, advice: number]>(

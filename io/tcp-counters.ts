@@ -6,14 +6,14 @@ export type TcpCounters = ReadonlyMap<string, number>
 /** Reads the counters of this thread's network namespace. Returns an empty map on failure. */
 export function readTcpCounters(): TcpCounters {
   try {
-    return parseTcpExt(readFileSync("/proc/thread-self/net/netstat", "utf8"))
+    return parseTcpExtCounters(readFileSync("/proc/thread-self/net/netstat", "utf8"))
   } catch {
     return new Map()
   }
 }
 
 /** Parses the `TcpExt` lines of /proc/net/netstat. */
-export function parseTcpExt(netstat: string): TcpCounters {
+export function parseTcpExtCounters(netstat: string): TcpCounters {
   const [names = [], values = []] = netstat
     .split("\n")
     .filter((line) => line.startsWith("TcpExt: "))

@@ -1,10 +1,10 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { encodeSocketAddress } from "./ip-address.ts"
 import { errno, ipOption, ipv6Option, socketLevel, socketOption, tcpOption } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toPlainSyscallFailure, type SyscallFailure } from "./outcome.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName, type SyscallFailure } from "./outcome.ts"
 import { bind, setsockopt } from "./system-calls.ts"
 
-/** Options to set before a TCP socket connects or listens. `TcpTarget` in `supervision/environment.ts` documents them. */
+/** Options to set before a TCP socket connects or listens. `TcpConnectOptions` in `supervision/environment.ts` documents them. */
 export interface TcpOptions {
   readonly md5Password?: string
   readonly authentication?: TcpAoKey
@@ -36,10 +36,12 @@ export function setTcpOptions(
     : [socketLevel.ip, ipOption.ttl, ipOption.minimumTtl]
   const steps: readonly (() => SyscallResult<void>)[] = [
     () => (device === undefined ? syscallSuccess : bindToDevice(fd, device)),
-    () => (ttl === undefined ? syscallSuccess : setIntegerOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
+    () => (ttl === undefined ? syscallSuccess : setIntegerSocketOption(fd, atLevel, hops, ttl, "the outgoing TTL")),
     () =>
-      minimumTtl === undefined ? syscallSuccess : setIntegerOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL"),
-    () => (md5Password === undefined ? syscallSuccess : setMd5Key(fd, peer, md5Password)),
+      minimumTtl === undefined
+        ? syscallSuccess
+        : setIntegerSocketOption(fd, atLevel, minimum, minimumTtl, "the minimum TTL"),
+    () => (md5Password === undefined ? syscallSuccess : setTcpMd5Key(fd, peer, md5Password)),
     () => (authentication === undefined ? syscallSuccess : addAuthenticationKey(fd, peer, authentication)),
   ]
   for (const step of steps) {
@@ -49,7 +51,7 @@ export function setTcpOptions(
   return syscallSuccess
 }
 
-export function setIntegerOption(
+export function setIntegerSocketOption(
   fd: number,
   at: number,
   option: number,
@@ -58,7 +60,7 @@ export function setIntegerOption(
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
   const result = setsockopt(fd, at, option, bytes, bytes.length)
-  return result < 0 ? toPlainSyscallFailure(`setting ${description}`, result) : syscallSuccess
+  return result < 0 ? toSyscallFailureWithoutErrnoName(`setting ${description}`, result) : syscallSuccess
 }
 
 function bindToDevice(fd: number, name: string): SyscallResult<void> {
@@ -68,7 +70,7 @@ function bindToDevice(fd: number, name: string): SyscallResult<void> {
     ? setsockopt(fd, socketLevel.socket, socketOption.bindToDevice, bytes, bytes.length)
     : errno.noDevice
   if (result !== errno.noDevice)
-    return result < 0 ? toPlainSyscallFailure(`binding to network device "${name}"`, result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithoutErrnoName(`binding to network device "${name}"`, result) : syscallSuccess
   return toMissingDeviceFailure(name)
 }
 
@@ -80,17 +82,17 @@ export const toMissingDeviceFailure = (name: string): SyscallFailure => ({
 export function bindSocket(fd: number, address: string, port: number): SyscallResult<void> {
   const bytes = encodeSocketAddress(address, port)
   const result = bytes === undefined ? errno.invalid : bind(fd, bytes, bytes.length)
-  return result < 0 ? toPlainSyscallFailure(`binding to ${address} port ${port}`, result) : syscallSuccess
+  return result < 0 ? toSyscallFailureWithoutErrnoName(`binding to ${address} port ${port}`, result) : syscallSuccess
 }
 
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
-export function setMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
-  const signature = encodeMd5Key(peer, password)
+export function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
+  const signature = encodeTcpMd5Key(peer, password)
   if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)
   signature.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toPlainSyscallFailure("setting a TCP MD5 password", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithoutErrnoName("setting a TCP MD5 password", result) : syscallSuccess
   return toUnsupportedFailure("TCP MD5 signatures (CONFIG_TCP_MD5SIG)")
 }
 
@@ -98,13 +100,13 @@ export function setMd5Key(fd: number, peer: string, password: string): SyscallRe
  * Returns a function that replaces a peer's key on a listening socket. It removes the old key first, because MD5 and
  * TCP-AO exclude each other.
  */
-export function createListenerKeySetter(fd: number): (peer: string, key: PeerKey) => SyscallResult<void> {
+export function createTcpAuthKeySetter(fd: number): (peer: string, key: PeerKey) => SyscallResult<void> {
   const known = new Map<string, PeerKey>()
   return (peer, { md5Password, authentication }) => {
     const before = known.get(peer) ?? {}
     known.delete(peer)
     if (before.md5Password !== undefined && md5Password === undefined) {
-      const removed = setMd5Key(fd, peer, "")
+      const removed = setTcpMd5Key(fd, peer, "")
       if (!removed.ok) return removed
     }
     if (before.authentication !== undefined) {
@@ -112,7 +114,7 @@ export function createListenerKeySetter(fd: number): (peer: string, key: PeerKey
       if (!removed.ok) return removed
     }
     if (md5Password !== undefined) {
-      const set = setMd5Key(fd, peer, md5Password)
+      const set = setTcpMd5Key(fd, peer, md5Password)
       if (!set.ok) return set
     }
     if (authentication !== undefined) {
@@ -126,11 +128,11 @@ export function createListenerKeySetter(fd: number): (peer: string, key: PeerKey
 type PeerKey = Pick<TcpOptions, "md5Password" | "authentication">
 
 function removeAuthenticationKey(fd: number, peer: string, key: TcpAoKey): SyscallResult<void> {
-  const request = encodeAoKeyRemoval(peer, key)
+  const request = encodeTcpAoKeyRemoval(peer, key)
   const description = "removing a TCP-AO key"
-  if (request === undefined) return toPlainSyscallFailure(description, errno.invalid)
+  if (request === undefined) return toSyscallFailureWithoutErrnoName(description, errno.invalid)
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.removeAuthenticationKey, request, request.length)
-  return result < 0 && result !== errno.noEntry ? toPlainSyscallFailure(description, result) : syscallSuccess
+  return result < 0 && result !== errno.noEntry ? toSyscallFailureWithoutErrnoName(description, result) : syscallSuccess
 }
 
 /** Adds a TCP-AO key (RFC 5925). On a connecting socket, it becomes the current key in both directions. */
@@ -140,12 +142,12 @@ function addAuthenticationKey(
   key: TcpAoKey,
   use: "connecting" | "listening" = "connecting",
 ): SyscallResult<void> {
-  const request = encodeAoKey(peer, key, use)
+  const request = encodeTcpAoKey(peer, key, use)
   if (request === undefined) return toKeyLengthFailure("a TCP-AO key")
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.addAuthenticationKey, request, request.length)
   request.fill(0)
   if (result !== errno.noProtocolOption)
-    return result < 0 ? toPlainSyscallFailure("setting a TCP-AO key", result) : syscallSuccess
+    return result < 0 ? toSyscallFailureWithoutErrnoName("setting a TCP-AO key", result) : syscallSuccess
   return toUnsupportedFailure("TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)")
 }
 
@@ -159,7 +161,7 @@ const toUnsupportedFailure = (description: string): SyscallResult<void> => ({
 })
 
 /** Encodes a struct tcp_md5sig. Returns undefined if the password is too long. */
-export function encodeMd5Key(peer: string, password: string): Uint8Array | undefined {
+export function encodeTcpMd5Key(peer: string, password: string): Uint8Array | undefined {
   const address = encodeSocketAddress(peer, 0)
   const key = new TextEncoder().encode(password)
   if (address === undefined || key.length > maxKeyBytes) return undefined
@@ -179,7 +181,7 @@ const setCurrent = 1
 const setReceiveNext = 2
 
 /** Encodes a struct tcp_ao_add. Returns undefined if the key is too long or empty. */
-export function encodeAoKey(
+export function encodeTcpAoKey(
   peer: string,
   key: TcpAoKey,
   use: "connecting" | "listening" = "connecting",
@@ -197,7 +199,7 @@ export function encodeAoKey(
 }
 
 /** Encodes a struct tcp_ao_del. Returns undefined if the address is invalid. */
-export function encodeAoKeyRemoval(
+export function encodeTcpAoKeyRemoval(
   peer: string,
   { sendId, receiveId }: Pick<TcpAoKey, "sendId" | "receiveId">,
 ): Uint8Array | undefined {

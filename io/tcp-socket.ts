@@ -1,10 +1,16 @@
 import net from "node:net"
 import { discoverRouter } from "./link-routers.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
-import { syscallSuccess, type SyscallResult, toPlainSyscallFailure } from "./outcome.ts"
-import { closeDescriptor, interfaceIndex, listen, socket } from "./system-calls.ts"
+import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
+import { closeDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
 import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
-import { bindSocket, createListenerKeySetter, setIntegerOption, setTcpOptions, type TcpOptions } from "./tcp-options.ts"
+import {
+  bindSocket,
+  createTcpAuthKeySetter,
+  setIntegerSocketOption,
+  setTcpOptions,
+  type TcpOptions,
+} from "./tcp-options.ts"
 
 /** The remote end and the options of an outbound TCP connection. */
 export interface TcpTarget extends TcpOptions {
@@ -16,7 +22,7 @@ export interface TcpTarget extends TcpOptions {
 }
 
 /** A TCP socket whose options are set, ready to connect. */
-export interface PreparedTcp {
+export interface PreparedTcpSocket {
   /** The unconnected socket. Node owns and closes its descriptor. */
   readonly socket: net.Socket
   /** The address to connect to, with its zone where it needs one. */
@@ -26,7 +32,7 @@ export interface PreparedTcp {
 }
 
 /** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
-export function prepareTcp(to: TcpTarget): SyscallResult<PreparedTcp> {
+export function prepareTcpSocket(to: TcpTarget): SyscallResult<PreparedTcpSocket> {
   const host = resolveHost(to)
   if (!host.ok) return host
   const zoned = withZone(host.value, to.device)
@@ -74,8 +80,8 @@ function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<
  * Opens TCP sockets with options that Node lacks, such as TCP MD5 keys. If the kernel does not support an option, each
  * connection that needs it fails with an error.
  */
-export const tcpWithOptions = {
-  prepare: prepareTcp,
+export const nativeTcpSocketApi = {
+  prepare: prepareTcpSocket,
   prepareListener: listenTcpWithOptions,
   supportsTcpMd5: true,
   /** True if the kernel supports TCP-AO. */
@@ -84,12 +90,12 @@ export const tcpWithOptions = {
   },
   supportsTcpRouting: true,
   supportsTcpListening: true,
-  interfaceIndex,
+  interfaceIndex: getInterfaceIndexByName,
 } as const
 
 function isTcpAoSupported(): boolean {
   const key = { key: "probe", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
-  const probed = prepareTcp({ address: "127.0.0.1", port: 1, authentication: key })
+  const probed = prepareTcpSocket({ address: "127.0.0.1", port: 1, authentication: key })
   if (probed.ok) probed.value.socket.destroy()
   return probed.ok || probed.error.code !== "ENOPROTOOPT"
 }
@@ -129,11 +135,11 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
     server.listen({ fd }, () => {
       const local = server.address()
       const port = local === null || typeof local === "string" ? at.port : local.port
-      const setPeerKey = createListenerKeySetter(fd)
+      const setPeerKey = createTcpAuthKeySetter(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
         isOpen
           ? setPeerKey(peer, key)
-          : toPlainSyscallFailure("setting the TCP authentication key of a peer", errno.badDescriptor)
+          : toSyscallFailureWithoutErrnoName("setting the TCP authentication key of a peer", errno.badDescriptor)
       resolve({ ok: true, value: { port, server, setKey, setMinimumTtl } })
     })
   })
@@ -141,7 +147,7 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
 
 function setMinimumTtl(socket: net.Socket, minimumTtl: number): SyscallResult<void> {
   const fd = getDescriptor(socket)
-  if (fd === undefined) return toPlainSyscallFailure("setting the minimum TTL", errno.badDescriptor)
+  if (fd === undefined) return toSyscallFailureWithoutErrnoName("setting the minimum TTL", errno.badDescriptor)
   return setTcpOptions(fd, { minimumTtl }, socket.localAddress ?? "")
 }
 
@@ -153,22 +159,24 @@ function getDescriptor(socket: net.Socket): number | undefined {
 
 function startListening(fd: number, at: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
-  const reusable = setIntegerOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
+  const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
   const single =
     reusable.ok && at.onlyIpv6 === true
-      ? setIntegerOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "IPv6 alone")
+      ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "IPv6 alone")
       : reusable
   const ready = single.ok ? setTcpOptions(fd, at, at.address) : single
   const bound = ready.ok ? bindSocket(fd, at.address, at.port) : ready
   if (!bound.ok) return bound
   const result = listen(fd, 128)
-  return result < 0 ? toPlainSyscallFailure(`listening on ${at.address} port ${at.port}`, result) : syscallSuccess
+  return result < 0
+    ? toSyscallFailureWithoutErrnoName(`listening on ${at.address} port ${at.port}`, result)
+    : syscallSuccess
 }
 
 function openStream(address: string): SyscallResult<number> {
   const type = socketType.stream | socketType.nonBlocking | socketType.closeOnExec
   const fd = socket(address.includes(":") ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
-  return fd < 0 ? toPlainSyscallFailure("opening a TCP socket", fd) : { ok: true, value: fd }
+  return fd < 0 ? toSyscallFailureWithoutErrnoName("opening a TCP socket", fd) : { ok: true, value: fd }
 }
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {

@@ -5,7 +5,7 @@ import {
   ipOption,
   ipv6Option,
   socketLevel,
-  messageFlag,
+  socketMessageFlag,
   socketOption,
   socketType,
 } from "./linux.ts"
@@ -19,7 +19,7 @@ import {
 } from "./outcome.ts"
 import type { PollLoop } from "./poll-loop.ts"
 import { openSocket } from "./socket.ts"
-import { getBufferAddress, bind, receiveMessage, setsockopt, transmitTo } from "./system-calls.ts"
+import { getBufferAddress, bind, receiveMessage, setsockopt, sendToSocketAddress } from "./system-calls.ts"
 
 export interface UdpEndpoint {
   readonly address: string
@@ -27,7 +27,7 @@ export interface UdpEndpoint {
 }
 
 /** The local address and options of a UDP socket. `supervision/environment.ts` documents the fields. */
-export interface DatagramBinding extends UdpEndpoint {
+export interface DatagramBindOptions extends UdpEndpoint {
   readonly ttl: number
   readonly interface?: string
   readonly shared?: true
@@ -46,9 +46,9 @@ export interface DatagramHandlers {
   datagram(bytes: Uint8Array, from: UdpEndpoint, arrival: DatagramMetadata): void
   error(error: SystemError): void
 }
-/** The API for UDP sockets. Its methods are documented at `Environment.datagrams` in `supervision/environment.ts`. */
+/** The API for UDP sockets. Its methods are documented at `ActorEnvironment.datagrams` in `supervision/environment.ts`. */
 export interface DatagramSocketApi {
-  open(at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket>
+  open(at: DatagramBindOptions, on: DatagramHandlers): SyscallResult<UdpSocket>
 }
 
 /** Creates the API that opens UDP sockets on the thread that runs `loop`. */
@@ -100,8 +100,8 @@ export class UdpSocket {
     if (address === undefined) return toSyscallFailure(`sending a datagram to ${to.address}`, errno.invalid)
     if (this.#version === 6) new DataView(address.buffer, address.byteOffset).setUint32(scopeIdAt, scopeId, true)
     this.#out.set(bytes)
-    const flags = messageFlag.doNotWait | messageFlag.noSignal
-    const sent = transmitTo(this.#fd, this.#out, bytes.length, flags, address, address.length)
+    const flags = socketMessageFlag.doNotWait | socketMessageFlag.noSignal
+    const sent = sendToSocketAddress(this.#fd, this.#out, bytes.length, flags, address, address.length)
     return sent < 0 ? toSyscallFailure(`sending a datagram to ${to.address}`, sent) : syscallSuccess
   }
 
@@ -132,7 +132,7 @@ export class UdpSocket {
   }
 }
 
-function openUdpSocket(loop: PollLoop, at: DatagramBinding, on: DatagramHandlers): SyscallResult<UdpSocket> {
+function openUdpSocket(loop: PollLoop, at: DatagramBindOptions, on: DatagramHandlers): SyscallResult<UdpSocket> {
   const address = encodeSocketAddress(at.address, at.port)
   if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
   const version = getIpVersion(at.address)
@@ -226,7 +226,7 @@ class ReceiveBuffer {
     // Reset the lengths, which the kernel overwrites.
     this.#header.writeUInt32LE(iovecAt - nameAt, 8)
     this.#header.writeBigUInt64LE(BigInt(controlLength), 40)
-    return receiveMessage(fd, this.#header, messageFlag.doNotWait)
+    return receiveMessage(fd, this.#header, socketMessageFlag.doNotWait)
   }
 
   getPayload(length: number): Uint8Array {

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { setFlagsFromString } from "node:v8"
-import { adviseMemory, trimMemory } from "./system-calls.ts"
+import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
 /** The delay before V8 is told to keep its heaps small. By then the threads of the daemon have started. */
@@ -21,7 +21,7 @@ export function returnUnusedMemory(): void {
   if (process.platform !== "linux") return
   const pages = listMappedPages(process.execPath)
   setInterval(() => {
-    trimMemory(0)
+    mallocTrim(0)
     release(pages)
   }, everyMs).unref()
 }

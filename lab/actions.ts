@@ -1,8 +1,8 @@
 import type { SpeakerStatus } from "../actors/announcer/messages.ts"
 import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
-import { type LabClient, createNamespaceClient } from "./client.ts"
+import { type LabClient, createNetnsLabClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
-import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildLabConfiguration, buildService } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
 import { readKernelNextHops, readRouterRoutes } from "./router.ts"
@@ -12,21 +12,21 @@ import { pollUntil } from "./wait.ts"
 // timeout.
 
 /** The network of a lab or a development cluster. */
-export type LabSegment = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+export type LabNetworkAccess = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const getClient = ({ network, layout }: LabSegment): LabClient => network?.client ?? createNamespaceClient(layout)
+const getClient = ({ network, layout }: LabNetworkAccess): LabClient => network?.client ?? createNetnsLabClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
-export async function applyConfiguration(lab: Lab): Promise<void> {
+export async function applyLabPoolsAndPeer(lab: Lab): Promise<void> {
   for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
 /** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
-export function waitForSpeakersToAgree(lab: Lab): Promise<string> {
+export function waitForGossipConvergence(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return pollUntil("gossip to converge", 30_000, async () => {
     for (const name of names) {
-      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, name)).catch(() => undefined)
+      const status = await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, name)).catch(() => undefined)
       if (!status || typeof status.gossip === "string" || !status.gossip.settled) return undefined
       if (!names.every((other) => hasMember(status, other))) return undefined
     }
@@ -68,7 +68,7 @@ async function readServiceAddresses(lab: Lab, name: string): Promise<readonly st
 }
 
 /** Waits until the client's request succeeds, and returns the response. */
-export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: LabNetworkAccess, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -77,7 +77,7 @@ export function waitForHttpResponse(lab: LabSegment, ip: string, limitMs = 30_00
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function waitForArpReply(
-  lab: LabSegment,
+  lab: LabNetworkAccess,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -97,15 +97,15 @@ export function waitForArpReply(
 }
 
 /** Waits until `node` answers for the address. */
-export function waitForNodeToAnswer(lab: LabSegment, ip: string, node: string): Promise<string> {
+export function waitForNodeToAnswer(lab: LabNetworkAccess, ip: string, node: string): Promise<string> {
   return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
 }
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
-export function waitForRoute(
-  lab: LabSegment,
+export function waitForBgpRoute(
+  lab: LabNetworkAccess,
   prefix: string,
   nodes: readonly string[],
   limitMs = 30_000,
@@ -118,7 +118,7 @@ export function waitForRoute(
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonly string[]): Promise<string> {
+export function waitForEcmpRoute(lab: LabNetworkAccess, prefix: string, nodes: readonly string[]): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
     `the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
@@ -127,7 +127,7 @@ export function waitForEcmpRoute(lab: LabSegment, prefix: string, nodes: readonl
   )
 }
 
-function formatNextHops(lab: LabSegment, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: LabNetworkAccess, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

@@ -1,7 +1,7 @@
 import type { LabLayout } from "./layout.ts"
 import { runProgram } from "./run.ts"
 
-export interface ClientResponse {
+export interface LabClientResponse {
   readonly ok: boolean
   /** The response body or the error message. */
   readonly text: string
@@ -10,7 +10,7 @@ export interface ClientResponse {
 
 /** The lab's client machine, which sends HTTP requests to Service addresses. */
 export interface LabClient {
-  request(ip: string, timeoutSeconds: number): Promise<ClientResponse>
+  request(ip: string, timeoutSeconds: number): Promise<LabClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   getLearnedMac(ip: string): Promise<string | undefined>
   /** Deletes the entry, so that the next request starts with ARP or NDP. */
@@ -18,7 +18,7 @@ export interface LabClient {
 }
 
 /** Returns the client that runs curl in a network namespace. */
-export const createNamespaceClient = (lab: LabLayout): LabClient => ({
+export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
@@ -30,7 +30,7 @@ export const createNamespaceClient = (lab: LabLayout): LabClient => ({
 })
 
 /** Runs curl in the client's network namespace. */
-export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<ClientResponse> {
+export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabClientResponse> {
   const startMs = performance.now()
   const result = await runProgram("ip", [
     "netns",

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import { UserError } from "../common/user-error.ts"
-import { detectNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
+import { detectNetworkNamespaceAccess, restartInUserNamespace } from "./privileges.ts"
 import { runLabDemo } from "./demo.ts"
 import { runDashboard } from "../ui/web/run.ts"
 import { createFaultInjector } from "./experiments.ts"
@@ -81,7 +81,7 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
   const access =
     network === "simulated"
       ? ({ kind: "unavailable", advice: "omit --network simulated" } as const)
-      : await detectNamespaceAccess()
+      : await detectNetworkNamespaceAccess()
   if (bgp === "frr" && access.kind !== "direct") throw new UserError("--bgp frr needs root and a real network.")
   if (access.kind === "user-namespace") restartInUserNamespace()
   if (access.kind !== "unavailable") return undefined

@@ -2,16 +2,16 @@ import { UserError } from "../common/user-error.ts"
 import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { pollUntil } from "./wait.ts"
 
 /** Runs one step of a scenario, prints its result, and returns it. */
-export type StepRunner = (description: string, run: () => Promise<string>) => Promise<string>
+export type ScenarioStepRunner = (description: string, run: () => Promise<string>) => Promise<string>
 
 /** Returns a function that runs a step and prints its result and duration. */
-export function createStepRunner(report: (line: string) => void): StepRunner {
+export function createScenarioStepRunner(report: (line: string) => void): ScenarioStepRunner {
   const startMs = performance.now()
   return async (description, run) => {
     const from = performance.now()
@@ -30,18 +30,18 @@ export function createStepRunner(report: (line: string) => void): StepRunner {
  * @throws {UserError} at the first step that fails.
  */
 export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {
-  const step = createStepRunner(report)
+  const step = createScenarioStepRunner(report)
   await step(lab.hasRouter ? "pools, advertisements and the BGP peer" : "a pool and its advertisement", async () => {
-    await actions.applyConfiguration(lab)
+    await actions.applyLabPoolsAndPeer(lab)
     return "applied"
   })
-  await step("gossip has converged", () => actions.waitForSpeakersToAgree(lab))
-  const web = await runServiceStep(step, lab, actions.addDualStackService, "web")
+  await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
+  const web = await runCreateServiceStep(step, lab, actions.addDualStackService, "web")
   await runRequestSteps(lab, step, web, "")
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step("crash the leader's layer 2 thread", async () => {
-    await killActor(getDebugSocketPath(lab.layout, leader), "/speaker/layer2")
+    await killActor(getLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
     return `${await actions.waitForNodeToAnswer(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
@@ -68,8 +68,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
 }
 
 /** Runs the step that creates a dual-stack Service in a lab or cluster, and returns the Service's addresses. */
-export async function runServiceStep<Target>(
-  step: StepRunner,
+export async function runCreateServiceStep<Target>(
+  step: ScenarioStepRunner,
   target: Target,
   addService: (target: Target, name: string, pool?: string) => Promise<actions.DualStackAddresses>,
   name: string,
@@ -85,7 +85,7 @@ export async function runServiceStep<Target>(
 
 async function runRequestSteps(
   lab: Lab,
-  step: StepRunner,
+  step: ScenarioStepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
   description: string,
 ): Promise<void> {
@@ -98,11 +98,12 @@ async function runRequestSteps(
  * Runs the BGP part of the demo. The log of the BIRD router must show that graceful restart keeps the routes through each
  * crash.
  */
-async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
+async function runBgpSteps(lab: Lab, step: ScenarioStepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await runServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
+  const shop = await runCreateServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
-  for (const prefix of prefixes) await step(`the router has ${prefix}`, () => actions.waitForRoute(lab, prefix, names))
+  for (const prefix of prefixes)
+    await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
   for (const prefix of prefixes) {
     await step(`its kernel spreads ${prefix} over`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
@@ -126,7 +127,7 @@ async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
     await step(`${description} on ${victim} dies; BIRD's log`, async () => {
-      await killActor(getDebugSocketPath(lab.layout, victim), path)
+      await killActor(getLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
   }
@@ -139,7 +140,7 @@ async function runBgpSteps(lab: Lab, step: StepRunner, victim: string) {
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)
-        await step(`the router still reaches ${prefix} via`, () => actions.waitForRoute(lab, prefix, names))
+        await step(`the router still reaches ${prefix} via`, () => actions.waitForBgpRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
         await lab.kube.remove(buildService("shop"))
         return pollUntil("the router to drop the routes", 30_000, async () => {

@@ -1,9 +1,9 @@
-import type { KubeClient, LabObject } from "./kube.ts"
-import type { Host } from "./layout.ts"
+import type { KubeClient, LabKubernetesObject } from "./kube.ts"
+import type { LabHost } from "./layout.ts"
 import { buildEndpointSlice } from "./objects.ts"
 
 /** Runs a minimal EndpointSlice controller: each Service with a selector gets an endpoint on every node. */
-export function startEndpointController(kube: KubeClient, nodes: readonly Host[], signal: AbortSignal): void {
+export function startEndpointSliceController(kube: KubeClient, nodes: readonly LabHost[], signal: AbortSignal): void {
   const written = new Set<string>()
   kube.watch(
     "/api/v1/services",
@@ -22,10 +22,10 @@ export function startEndpointController(kube: KubeClient, nodes: readonly Host[]
   )
 }
 
-const getIpFamilies = (service: LabObject): readonly ("IPv4" | "IPv6")[] =>
+const getIpFamilies = (service: LabKubernetesObject): readonly ("IPv4" | "IPv6")[] =>
   (service["spec"] as { ipFamilies?: ("IPv4" | "IPv6")[] }).ipFamilies ?? ["IPv4"]
 
-function hasSelector(service: LabObject): boolean {
+function hasSelector(service: LabKubernetesObject): boolean {
   const { selector } = service["spec"] as { selector?: Record<string, string> }
   return selector !== undefined && Object.keys(selector).length > 0
 }

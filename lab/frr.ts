@@ -1,15 +1,15 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import type { Host, LabLayout } from "./layout.ts"
-import type { Program } from "./processes.ts"
-import { isInstalled, runProgram } from "./run.ts"
+import type { LabHost, LabLayout } from "./layout.ts"
+import type { SupervisedProgram } from "./processes.ts"
+import { isProgramInstalled, runProgram } from "./run.ts"
 
 const daemons = "/usr/lib/frr"
 const reloader = fileURLToPath(new URL("../daemon/frr/frr-reloader.sh", import.meta.url))
 
 /** Returns true if Debian's packages `frr` and `frr-pythontools` are installed. */
 export const isFrrInstalled = async (): Promise<boolean> =>
-  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isInstalled("vtysh"))
+  fs.existsSync(`${daemons}/frr-reload.py`) && fs.existsSync(`${daemons}/bgpd`) && (await isProgramInstalled("vtysh"))
 
 /** Returns a node's two FRR directories: one for FRR alone, and one that FRR's reloader shares with the speaker. */
 const getFrrDirectories = (lab: LabLayout, node: string) => ({
@@ -18,7 +18,10 @@ const getFrrDirectories = (lab: LabLayout, node: string) => ({
 })
 
 /** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
-export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Host): Promise<readonly Program[]> {
+export async function defineFrrPrograms(
+  lab: LabLayout,
+  { name, namespace }: LabHost,
+): Promise<readonly SupervisedProgram[]> {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, name)
   for (const directory of [frrDirectory, sharedDirectory]) fs.mkdirSync(directory, { recursive: true })
   for (const file of ["zebra.conf", "bgpd.conf", "frr.conf"]) fs.writeFileSync(`${frrDirectory}/${file}`, "")
@@ -33,7 +36,7 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
     `${frrDirectory}/${daemon}.pid`,
   ]
   const sockets = ["--vty_socket", frrDirectory, "-z", `${frrDirectory}/zserv`, "-A", "127.0.0.1", "-P", "0"]
-  const defineDaemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): Program => ({
+  const defineDaemon = (daemon: "zebra" | "bgpd", ...more: readonly string[]): SupervisedProgram => ({
     name: `${name}-${daemon}`,
     namespace,
     command: `${daemons}/${daemon}`,
@@ -43,7 +46,7 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
     defineDaemon("zebra"),
     // bgpd does not listen, as in MetalLB's Pods.
     defineDaemon("bgpd", "-p", "0"),
-    { name: `${name}-reloader`, ...defineFrrReloader(sharedDirectory, frrDirectory) },
+    { name: `${name}-reloader`, ...buildFrrReloaderCommand(sharedDirectory, frrDirectory) },
   ]
 }
 
@@ -51,10 +54,10 @@ export async function defineFrrPrograms(lab: LabLayout, { name, namespace }: Hos
  * Returns the command for FRR's reloader script, which loads `frr.conf` from `sharedDirectory` into the FRR in
  * `frrDirectory`.
  */
-export const defineFrrReloader = (
+export const buildFrrReloaderCommand = (
   sharedDirectory: string,
   frrDirectory: string,
-): Pick<Program, "command" | "args"> => ({
+): Pick<SupervisedProgram, "command" | "args"> => ({
   command: "env",
   args: [
     `SHARED_VOLUME=${sharedDirectory}`,
@@ -64,7 +67,7 @@ export const defineFrrReloader = (
 })
 
 /** Adds the environment variables of FRR mode to a speaker. */
-export function withFrrMode(lab: LabLayout, speaker: Program): Program {
+export function withFrrMode(lab: LabLayout, speaker: SupervisedProgram): SupervisedProgram {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",

@@ -1,13 +1,13 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyAction, type LabScreenExtension, runTop } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type LabScreenExtension, runTopScreen } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { getDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { buildService, systemNamespace } from "./objects.ts"
 import { type LabState, readLabState } from "./observe.ts"
-import { listLabHints } from "./view.ts"
+import { listSuggestedLabCommands } from "./view.ts"
 
 /** Shows `troupe top` with the lab's keys, or prints changes if there is no terminal. Returns the exit code. */
 export async function runInteractiveLab(
@@ -15,16 +15,16 @@ export async function runInteractiveLab(
   screen: Pick<LabScreenExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
-  await actions.applyConfiguration(lab)
+  await actions.applyLabPoolsAndPeer(lab)
   await lab.kube.apply(buildService("web", undefined, true))
   if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
     const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
     const observeLab = async () => toScreenContent(lab, await readLabState(lab))
-    await runTop(options, stopped, {
+    await runTopScreen(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
-      hints: [...keyHelp, "", ...listLabHints(lab)],
+      hints: [...keyHelp, "", ...listSuggestedLabCommands(lab)],
       ...screen,
     })
   } else await printChanges(lab, stopped)
@@ -47,7 +47,7 @@ const getNodeName = (lab: Lab, address: string): string =>
   lab.layout.nodes.find((node) => node.address === address || node.address6 === address)?.name ?? address
 
 async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
-  for (const line of listLabHints(lab)) console.log(line)
+  for (const line of listSuggestedLabCommands(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
     const observed = await readLabState(lab).catch(() => undefined)
@@ -70,7 +70,7 @@ const keyHelp = [
   "s d  Add a Service. Delete the last added Service.",
 ]
 
-function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyAction>> {
+function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyboardShortcut>> {
   return {
     k: {
       label: "kill leader",
@@ -103,7 +103,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, KeyActio
         const nodes = lab.layout.nodes.filter(({ name }) => lab.processes.isRunning(name))
         const node = pick(nodes)
         if (!node) return "no speaker is running"
-        const socket = getDebugSocketPath(lab.layout, node.name)
+        const socket = getLabDebugSocketPath(lab.layout, node.name)
         const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
         return `killed the actor ${path} on ${node.name}: its supervisor starts it again`

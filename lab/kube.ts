@@ -3,7 +3,7 @@ import { UserError } from "../common/user-error.ts"
 import { setTimeout } from "node:timers/promises"
 
 /** A Kubernetes object as JSON. */
-export interface LabObject {
+export interface LabKubernetesObject {
   readonly apiVersion: string
   readonly kind: string
   readonly metadata: {
@@ -20,15 +20,15 @@ export interface LabObject {
 export interface KubeClient {
   readonly url: string
   /** Creates the object, or merges it into the existing one. */
-  apply(object: LabObject): Promise<void>
+  apply(object: LabKubernetesObject): Promise<void>
   /** Writes the status subresource of an object that exists. */
-  status(object: LabObject): Promise<void>
-  remove(object: LabObject): Promise<void>
-  list(path: string): Promise<readonly LabObject[]>
+  status(object: LabKubernetesObject): Promise<void>
+  remove(object: LabKubernetesObject): Promise<void>
+  list(path: string): Promise<readonly LabKubernetesObject[]>
   /** Watches a collection until `signal` aborts, and reconnects after errors. */
   watch(
     path: string,
-    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: LabObject) => void,
+    on: (type: "ADDED" | "MODIFIED" | "DELETED", object: LabKubernetesObject) => void,
     signal: AbortSignal,
   ): void
 }
@@ -47,7 +47,7 @@ const plurals: Readonly<Record<string, string>> = {
 
 /** Returns the API path of the collection that contains the object. */
 export function getCollectionPath(
-  object: Pick<LabObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
+  object: Pick<LabKubernetesObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {
   const root = object.apiVersion.includes("/") ? `/apis/${object.apiVersion}` : `/api/${object.apiVersion}`
   const scope = object.namespace === undefined ? "" : `/namespaces/${object.namespace}`
@@ -65,14 +65,14 @@ export function createKubeClient(url: string): KubeClient {
         body: body === undefined ? undefined : JSON.stringify(body),
       }),
     )
-    const answer = (await response.json()) as LabObject & { message?: string; items?: LabObject[] }
+    const answer = (await response.json()) as LabKubernetesObject & { message?: string; items?: LabKubernetesObject[] }
     return { status: response.status, answer }
   }
   const check = (description: string, { status, answer }: Awaited<ReturnType<typeof call>>) => {
     if (status >= 300) throw new UserError(`${description}: ${answer.message ?? `HTTP ${status}`}`)
     return answer
   }
-  const getObjectPath = (object: LabObject) => {
+  const getObjectPath = (object: LabKubernetesObject) => {
     const { namespace, name } = object.metadata
     return `${getCollectionPath({ ...object, namespace })}/${name}`
   }
@@ -99,7 +99,7 @@ export function createKubeClient(url: string): KubeClient {
           try {
             const response = await fetch(`${url}${path}?watch=true`, { signal })
             for await (const line of readLines(response)) {
-              const { type, object } = JSON.parse(line) as { type: string; object: LabObject }
+              const { type, object } = JSON.parse(line) as { type: string; object: LabKubernetesObject }
               if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") on(type, object)
             }
           } catch {

@@ -1,26 +1,31 @@
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { startEmbeddedApi } from "../api-server/index.ts"
+import { startEmbeddedApiServer } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { lockLab, unlockLab } from "./lock.ts"
+import { lockLab, cleanUpAndUnlockLab } from "./lock.ts"
 import { withFrrMode, defineFrrPrograms } from "./frr.ts"
-import { startEndpointController } from "./endpoints.ts"
+import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
-import { getApiSocketPath, getDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { type Host, getKubeconfigPath, type LabLayout, nodeApiPort } from "./layout.ts"
-import { type LabNetwork, startRealNetwork } from "./network.ts"
+import { getLabApiSocketPath, getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
+import { type LabHost, getKubeconfigPath, type LabLayout, apiServerRelayPort } from "./layout.ts"
+import { type LabNetwork, startNetnsLabNetwork } from "./network.ts"
 import * as objects from "./objects.ts"
-import { type Program, type ProcessTable, createProcessTable, buildTroupeCommand } from "./processes.ts"
-import { isBirdInstalled, defineRouterProgram } from "./router.ts"
-import { createCleanup } from "./run.ts"
+import {
+  type SupervisedProgram,
+  type ProcessSupervisor,
+  createProcessSupervisor,
+  buildTroupeCommand,
+} from "./processes.ts"
+import { isBirdInstalled, defineBirdProgram } from "./router.ts"
+import { createCleanupFunction } from "./run.ts"
 
 /** A running lab. */
 export interface Lab {
   readonly layout: LabLayout
   readonly kube: KubeClient
   readonly network: LabNetwork
-  readonly processes: ProcessTable
+  readonly processes: ProcessSupervisor
   /** True if BIRD is running. */
   readonly hasRouter: boolean
   readonly bgp: LabBgpBackend
@@ -32,7 +37,7 @@ export interface Lab {
   stop(): Promise<void>
 }
 
-export interface LabEvents {
+export interface LabProgressReporter {
   /** Receives a progress message for the user. */
   report(line: string): void
 }
@@ -52,19 +57,19 @@ interface StartOptions {
  */
 export async function startLab(
   layout: LabLayout,
-  on: LabEvents,
+  on: LabProgressReporter,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<Lab> {
   await lockLab(layout)
-  const undo: (() => Promise<void> | void)[] = [() => unlockLab(layout)]
-  const stop = createCleanup(undo)
+  const undo: (() => Promise<void> | void)[] = [() => cleanUpAndUnlockLab(layout)]
+  const stop = createCleanupFunction(undo)
   try {
     on.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
-    const network = simulation?.network ?? (await startRealNetwork(layout))
-    const api = await startEmbeddedApi({
-      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getApiSocketPath(layout) }],
+    const network = simulation?.network ?? (await startNetnsLabNetwork(layout))
+    const api = await startEmbeddedApiServer({
+      listen: [{ host: "127.0.0.1", port: 0 }, { socket: getLabApiSocketPath(layout) }],
       definitions: customResourceDefinitions,
       conversions: convertersByCrdName,
       serviceCidrs: ["10.96.0.0/16", "fd00:10:96::/112"],
@@ -74,15 +79,15 @@ export async function startLab(
     fs.writeFileSync(getKubeconfigPath(layout), formatKubeconfig(api.url))
     fs.writeFileSync(
       `${layout.directory}/node.kubeconfig`,
-      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${nodeApiPort}`),
+      formatKubeconfig(isSimulated ? api.url : `http://127.0.0.1:${apiServerRelayPort}`),
     )
     await seed(cluster, layout)
     const endpoints = new AbortController()
     undo.push(() => endpoints.abort())
-    startEndpointController(cluster, layout.nodes, endpoints.signal)
+    startEndpointSliceController(cluster, layout.nodes, endpoints.signal)
 
     let lastStatusWrite = Promise.resolve()
-    const processes: ProcessTable = createProcessTable(layout.directory, {
+    const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
       exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
       // Write the speaker Pod's status as a kubelet would, one write at a time. Errors are ignored: they occur only during
       // shutdown.
@@ -96,14 +101,14 @@ export async function startLab(
     })
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
-    if (hasRouter) processes.start(defineRouterProgram(layout))
+    if (hasRouter) processes.start(defineBirdProgram(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(defineNodeAgent(layout, node.name))
     processes.start(defineController(layout))
     if (bgp === "frr")
       for (const node of layout.nodes)
         for (const program of await defineFrrPrograms(layout, node)) processes.start(program)
     const startSpeaker = (node: string) => {
-      const host = getNodeHost(layout, node)
+      const host = getLabNode(layout, node)
       const args = getSpeakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
       const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
@@ -122,7 +127,7 @@ async function startSimulation(layout: LabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")
   const network = new SimulatedNetwork(layout)
-  const speaker = (host: Host, args: readonly string[]) => ({
+  const speaker = (host: LabHost, args: readonly string[]) => ({
     name: host.name,
     start: (logFile: string) => startSimulatedSpeaker(network, host, args, logFile),
   })
@@ -142,7 +147,7 @@ async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
   }
 }
 
-function defineController(layout: LabLayout): Program {
+function defineController(layout: LabLayout): SupervisedProgram {
   return {
     name: "controller",
     ...buildTroupeCommand(
@@ -162,7 +167,7 @@ function defineController(layout: LabLayout): Program {
 }
 
 /** Returns the flags that a cluster's DaemonSet would give the speaker. */
-function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly string[]): readonly string[] {
+function getSpeakerArguments(layout: LabLayout, host: LabHost, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
     `--namespace=${objects.systemNamespace}`,
@@ -176,19 +181,27 @@ function getSpeakerArguments(layout: LabLayout, host: Host, flags: readonly stri
 }
 
 const getCommonArguments = (layout: LabLayout, name: string): string[] => [
-  `--debug-socket=${getDebugSocketPath(layout, name)}`,
+  `--debug-socket=${getLabDebugSocketPath(layout, name)}`,
   "--debug-kill=true",
   `--history-dir=${layout.directory}/${name}.history`,
   "--exit-with-stdin=true",
 ]
 
-function defineNodeAgent(layout: LabLayout, node: string): Program {
+function defineNodeAgent(layout: LabLayout, node: string): SupervisedProgram {
   const script = fileURLToPath(new URL("./node-agent.ts", import.meta.url))
   return {
     name: `${node}-agent`,
-    namespace: getNodeHost(layout, node).namespace,
+    namespace: getLabNode(layout, node).namespace,
     command: process.execPath,
-    args: [script, "--name", node, "--api-socket", getApiSocketPath(layout), "--api-port", String(nodeApiPort)],
+    args: [
+      script,
+      "--name",
+      node,
+      "--api-socket",
+      getLabApiSocketPath(layout),
+      "--api-port",
+      String(apiServerRelayPort),
+    ],
   }
 }
 
@@ -196,7 +209,7 @@ function defineNodeAgent(layout: LabLayout, node: string): Program {
  * Returns the node with this name.
  * @throws {Error} if there is none.
  */
-export function getNodeHost(layout: LabLayout, node: string): LabLayout["nodes"][number] {
+export function getLabNode(layout: LabLayout, node: string): LabLayout["nodes"][number] {
   const host = layout.nodes.find(({ name }) => name === node)
   if (!host) throw new Error(`no node named ${node} in the lab`)
   return host

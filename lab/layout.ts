@@ -13,15 +13,15 @@ export interface LabLayout {
   readonly name: string
   /** The directory for sockets, kubeconfig and logs. It is removed when the lab stops. */
   readonly directory: string
-  readonly switch: Host
-  readonly client: Host
-  readonly router: Host
-  readonly nodes: readonly Host[]
+  readonly switch: LabHost
+  readonly client: LabHost
+  readonly router: LabHost
+  readonly nodes: readonly LabHost[]
   readonly subnets: typeof subnets
 }
 
 /** A machine of the lab, with its network namespace and its addresses on the segment. */
-export interface Host {
+export interface LabHost {
   /** The host name, such as `node-1`. */
   readonly name: string
   readonly namespace: string
@@ -49,12 +49,12 @@ export const nodeAsn = 64512
 /** The AS number of the router. */
 export const routerAsn = 64513
 /** The port on each lab node that forwards connections to the lab's API server. */
-export const nodeApiPort = 6443
+export const apiServerRelayPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
 export function createLabLayout(name: string, nodes: number): LabLayout {
   /** Creates a host whose addresses end in `last`, such as `192.0.2.11` and `2001:db8:1::11`. */
-  const host = (short: string, last: number): Host => ({
+  const host = (short: string, last: number): LabHost => ({
     name: short,
     namespace: `troupe-${name}-${short}`,
     address: `192.0.2.${last}`,
@@ -73,6 +73,6 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
 }
 
 /** Lists the switch, the client, the router and the nodes. */
-export const listLabHosts = (lab: LabLayout): readonly Host[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
+export const listLabHosts = (lab: LabLayout): readonly LabHost[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
 export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`

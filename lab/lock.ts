@@ -2,25 +2,25 @@ import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import {
   isLabRootTrusted,
-  getLabRoot,
+  getLabRootDirectory,
   labRootVariable,
   readLabProcessId,
   readProcessStartTicks,
 } from "../admin/connect/local-labs.ts"
 import type { LabLayout } from "./layout.ts"
-import { removeNetwork } from "./network.ts"
-import { isInstalled, killProcess } from "./run.ts"
+import { removeLabNetwork } from "./network.ts"
+import { isProgramInstalled, killProcess } from "./run.ts"
 import { describeSystemError } from "../common/output.ts"
 
 /**
  * Checks that this process can create network namespaces directly.
  * @throws {UserError} naming the missing program or capability.
  */
-export async function checkPrerequisites(): Promise<void> {
+export async function checkLabPrerequisites(): Promise<void> {
   if (process.platform !== "linux")
     throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
   for (const [program, debianPackage] of Object.entries({ ip: "iproute2", curl: "curl" }))
-    if (!(await isInstalled(program)))
+    if (!(await isProgramInstalled(program)))
       throw new UserError(`the lab needs the program ${program} (install ${debianPackage})`)
   const missing = listMissingCapabilities()
   if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
@@ -39,21 +39,23 @@ export function listMissingCapabilities(): readonly string[] {
  */
 export async function lockLab(lab: LabLayout): Promise<void> {
   try {
-    fs.mkdirSync(getLabRoot(), { recursive: true, mode: 0o700 })
+    fs.mkdirSync(getLabRootDirectory(), { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new UserError(
-      `Cannot create ${getLabRoot()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
+      `Cannot create ${getLabRootDirectory()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
     )
   }
   if (!isLabRootTrusted())
-    throw new UserError(`${getLabRoot()} belongs to another user. Set ${labRootVariable} to a directory of your own.`)
+    throw new UserError(
+      `${getLabRootDirectory()} belongs to another user. Set ${labRootVariable} to a directory of your own.`,
+    )
   const owner = readLabProcessId(lab.name)
   if (owner !== undefined) {
     throw new UserError(
       `a lab named ${lab.name} is already running (process ${owner}); stop it, or choose another name with --name`,
     )
   }
-  await unlockLab(lab)
+  await cleanUpAndUnlockLab(lab)
   try {
     fs.mkdirSync(lab.directory, { recursive: true, mode: 0o700 })
     fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTicks(process.pid)}\n`, { flag: "wx" })
@@ -65,9 +67,9 @@ export async function lockLab(lab: LabLayout): Promise<void> {
 }
 
 /** Kills the lab's remaining processes, and removes its namespaces and files. */
-export async function unlockLab(lab: LabLayout): Promise<void> {
+export async function cleanUpAndUnlockLab(lab: LabLayout): Promise<void> {
   for (const pid of findOrphanedProcesses(lab)) killProcess(pid)
-  await removeNetwork(lab)
+  await removeLabNetwork(lab)
   fs.rmSync(lab.directory, { recursive: true, force: true })
 }
 

@@ -1,15 +1,15 @@
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
-import { type LabClient, createNamespaceClient } from "./client.ts"
-import { gossipPort, type Host, listLabHosts, type LabLayout } from "./layout.ts"
+import { type LabClient, createNetnsLabClient } from "./client.ts"
+import { gossipPort, type LabHost, listLabHosts, type LabLayout } from "./layout.ts"
 import { getFirstLine, runIpBatch, runProgram, killProcess } from "./run.ts"
 
 /**
  * Builds all namespaces, links, addresses and routes, without changing the machine's own network. If it fails, the caller must
  * clean up.
  */
-export async function buildNetwork(lab: LabLayout): Promise<void> {
-  await connectHosts(lab, listLabHosts(lab))
+export async function buildLabNetwork(lab: LabLayout): Promise<void> {
+  await connectLabHosts(lab, listLabHosts(lab))
   const { wan, wan6, bgp, bgp6, layer2, layer2v6 } = lab.subnets
   for (const node of lab.nodes) {
     await runIpBatch(node.namespace, [
@@ -30,7 +30,7 @@ export async function buildNetwork(lab: LabLayout): Promise<void> {
  * Creates a namespace for each host on one segment, and the link between client and router.
  * @throws {UserError} if a namespace or link cannot be created.
  */
-export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Promise<void> {
+export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[]): Promise<void> {
   for (const host of hosts) {
     // `ip netns add` switches back to the network namespace that it started in. Inside a user namespace, it is not allowed to
     // switch back to the machine's network namespace, so `unshare` starts it in a temporary one.
@@ -73,7 +73,7 @@ export async function connectHosts(lab: LabLayout, hosts: readonly Host[]): Prom
 }
 
 /** Connects a host's `eth0` to the bridge. */
-async function plugIn(lab: LabLayout, host: Host): Promise<void> {
+async function plugIn(lab: LabLayout, host: LabHost): Promise<void> {
   // Skip duplicate address detection, so that link-local addresses are usable at once.
   await setSysctls(host, { "net.ipv6.conf.default.accept_dad": 0 })
   await runIpBatch(lab.switch.namespace, [
@@ -92,14 +92,14 @@ async function plugIn(lab: LabLayout, host: Host): Promise<void> {
  * Sets kernel parameters in a host's network namespace.
  * @throws {UserError} if one cannot be set.
  */
-export async function setSysctls(host: Host, values: Readonly<Record<string, number>>): Promise<void> {
+export async function setSysctls(host: LabHost, values: Readonly<Record<string, number>>): Promise<void> {
   const script = Object.entries(values).map(([key, value]) => `echo ${value} > /proc/sys/${key.replaceAll(".", "/")}`)
   const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script.join("\n")])
   if (result.code !== 0) throw new UserError(`cannot set the sysctls of ${host.name}: ${getFirstLine(result.error)}`)
 }
 
 /** Kills the processes in the lab's namespaces, and removes the namespaces. Idempotent. */
-export async function removeNetwork(lab: LabLayout): Promise<void> {
+export async function removeLabNetwork(lab: LabLayout): Promise<void> {
   // Find the namespaces by name pattern, because an earlier lab of this name may have left namespaces for more nodes.
   const own = new RegExp(`^troupe-${lab.name}-(switch|client|router|control-plane|node-\\d+)$`)
   const existing = fs.existsSync("/run/netns") ? fs.readdirSync("/run/netns") : []
@@ -128,18 +128,18 @@ export interface LabNetwork {
   readonly macs: ReadonlyMap<string, string>
   readonly client: LabClient
   /** Takes the node's link down, or brings it up again. */
-  cutLink(node: Host, isCut: boolean): Promise<void>
+  cutLink(node: LabHost, isCut: boolean): Promise<void>
   /** Drops gossip from and to the node, or lets it pass again. Other traffic is not affected. */
-  cutGossip(node: Host, isCut: boolean): Promise<void>
+  cutGossip(node: LabHost, isCut: boolean): Promise<void>
 }
 
-/** Builds the lab's network from namespaces. `removeNetwork` removes it. */
-export async function startRealNetwork(lab: LabLayout): Promise<LabNetwork> {
-  await buildNetwork(lab)
+/** Builds the lab's network from namespaces. `removeLabNetwork` removes it. */
+export async function startNetnsLabNetwork(lab: LabLayout): Promise<LabNetwork> {
+  await buildLabNetwork(lab)
   return {
     kind: "real",
     macs: await readNodeMacs(lab),
-    client: createNamespaceClient(lab),
+    client: createNetnsLabClient(lab),
     cutLink: ({ name }, isCut) => runIpBatch(lab.switch.namespace, [`link set ${name} ${isCut ? "down" : "up"}`]),
     async cutGossip(node, isCut) {
       for (const { namespace } of lab.nodes)

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { LabObject } from "./kube.ts"
-import { type Host, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
+import type { LabKubernetesObject } from "./kube.ts"
+import { type LabHost, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
 export const systemNamespace = "metallb-system"
@@ -16,10 +16,10 @@ const buildObject = (apiVersion: string, kind: string, name: string, namespace?:
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const buildNamespace = (name: string): LabObject => buildObject("v1", "Namespace", name)
+export const buildNamespace = (name: string): LabKubernetesObject => buildObject("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
-export function buildNode(host: Host): LabObject {
+export function buildNode(host: LabHost): LabKubernetesObject {
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -35,10 +35,10 @@ export function buildNode(host: Host): LabObject {
   }
 }
 
-const listIps = (host: Host) => [{ ip: host.address }, { ip: host.address6 }]
+const listIps = (host: LabHost) => [{ ip: host.address }, { ip: host.address6 }]
 
 /** Returns the speaker Pod of a node, which is Ready if `isRunning`. */
-export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: number): LabObject {
+export function buildSpeakerPod(host: LabHost, isRunning: boolean, restartCount: number): LabKubernetesObject {
   const status = isRunning ? "True" : "False"
   return {
     apiVersion: "v1",
@@ -62,19 +62,19 @@ export function buildSpeakerPod(host: Host, isRunning: boolean, restartCount: nu
   }
 }
 
-const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabObject => ({
+const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabKubernetesObject => ({
   ...buildObject(`metallb.io/${version}`, kind, name, systemNamespace),
   spec,
 })
 
 /** Returns a pool and an L2Advertisement for all nodes. */
-export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabObject[] => [
+export const buildLayer2Pool = (name: string, addresses: readonly string[]): LabKubernetesObject[] => [
   buildCustomResource("v1beta1", "IPAddressPool", name, { addresses }),
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
 /** Returns a layer 2 pool and, if there is a router, a BGP pool and the peer. */
-export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObject[] {
+export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKubernetesObject[] {
   const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2
   return [
@@ -96,7 +96,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabObje
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function buildService(name: string, pool?: string, isDualStack = false): LabObject {
+export function buildService(name: string, pool?: string, isDualStack = false): LabKubernetesObject {
   return {
     apiVersion: "v1",
     kind: "Service",
@@ -119,8 +119,8 @@ export function buildService(name: string, pool?: string, isDualStack = false): 
 export function buildEndpointSlice(
   service: { namespace: string; name: string },
   family: "IPv4" | "IPv6",
-  ready: readonly Host[],
-): LabObject {
+  ready: readonly LabHost[],
+): LabKubernetesObject {
   return {
     apiVersion: "discovery.k8s.io/v1",
     kind: "EndpointSlice",

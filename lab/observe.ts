@@ -1,14 +1,14 @@
-import type { LabObject } from "./kube.ts"
+import type { LabKubernetesObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
 
 /** What the lab's client gets from each Service address, and the routes that the lab's router has. */
 export interface LabState {
-  readonly services: readonly ObservedService[]
+  readonly services: readonly ServiceReachability[]
   readonly routes: readonly RouterRoute[]
 }
 
-export interface ObservedService {
+export interface ServiceReachability {
   readonly name: string
   /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
@@ -37,7 +37,11 @@ export async function readLabState(lab: Lab): Promise<LabState> {
   }
 }
 
-async function observeService(lab: Lab, service: LabObject, ip: string | undefined): Promise<ObservedService> {
+async function observeService(
+  lab: Lab,
+  service: LabKubernetesObject,
+  ip: string | undefined,
+): Promise<ServiceReachability> {
   const { name, namespace } = service.metadata
   const fetched = ip === undefined ? undefined : await lab.network.client.request(ip, 1)
   const mac = isOnLabSegment(ip) ? await lab.network.client.getLearnedMac(ip) : undefined
@@ -55,7 +59,7 @@ export const isOnLabSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 
 /** Returns the ingress addresses in a Service's status. */
-export function getServiceIps(service: LabObject): string[] {
+export function getServiceIps(service: LabKubernetesObject): string[] {
   const status = service["status"] as { loadBalancer?: { ingress?: { ip?: string }[] } } | undefined
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? [])
 }

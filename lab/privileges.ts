@@ -1,13 +1,13 @@
-import { getLabRoot, labRootVariable } from "../admin/connect/local-labs.ts"
+import { getLabRootDirectory, labRootVariable } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
 import { listMissingCapabilities } from "./lock.ts"
-import { isInstalled, runProgram } from "./run.ts"
+import { isProgramInstalled, runProgram } from "./run.ts"
 
 /**
  * Whether this process can create network namespaces: directly, inside a user namespace, or not at all. In the last case,
  * `advice` tells the user what to change.
  */
-export type NamespaceAccess =
+export type NetworkNamespaceAccess =
   | { readonly kind: "direct" | "user-namespace" }
   | { readonly kind: "unavailable"; readonly advice: string }
 
@@ -30,12 +30,12 @@ ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo
 export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
 
 /** Tests access by creating namespaces, because containers and security modules can forbid them in ways that no setting shows. */
-export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
+export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAccess> {
   if (isInUserNamespace()) return { kind: "direct" }
   if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }
   const missing: string[] = []
   for (const [program, name] of Object.entries({ ip: "iproute2", curl: "curl", unshare: "util-linux", mount: "mount" }))
-    if (!(await isInstalled(program))) missing.push(name)
+    if (!(await isProgramInstalled(program))) missing.push(name)
   if (missing.length > 0) return { kind: "unavailable", advice: `install ${missing.join(", ")}` }
   const succeeds = async (flags: readonly string[]) =>
     (await runProgram("unshare", [...flags, "sh", "-ec", trial])).code === 0
@@ -54,7 +54,7 @@ export async function detectNamespaceAccess(): Promise<NamespaceAccess> {
 export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
-  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: getLabRoot() }
+  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: getLabRootDirectory() }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
   throw new UserError("Cannot enter a user namespace. Use --network simulated.")
 }

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url"
 const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url))
 
 /** A command that the lab supervises. */
-export interface Program {
+export interface SupervisedProgram {
   /** A name that is unique in the lab, such as `node-1` or `controller`. */
   readonly name: string
   /** The network namespace to run in. Default: the machine's own. */
@@ -29,15 +29,15 @@ export interface RunningProgram {
 }
 
 /** Returns the command line that runs `troupe` with this Node. */
-export const buildTroupeCommand = (...args: readonly string[]): Pick<Program, "command" | "args"> => ({
+export const buildTroupeCommand = (...args: readonly string[]): Pick<SupervisedProgram, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
 })
 
 /** The supervised programs, by name. */
-export interface ProcessTable {
+export interface ProcessSupervisor {
   /** Starts the program, and restarts it whenever it exits. */
-  start(program: Program | InlineProgram): void
+  start(program: SupervisedProgram | InlineProgram): void
   /** Sends SIGKILL and disables restarts. Returns false if the program was not running. */
   kill(name: string): Promise<boolean>
   isRunning(name: string): boolean
@@ -48,7 +48,7 @@ export interface ProcessTable {
 }
 
 interface Entry {
-  readonly program: Program | InlineProgram
+  readonly program: SupervisedProgram | InlineProgram
   child: RunningProgram | undefined
   shouldRun: boolean
   restarts: number
@@ -59,14 +59,14 @@ interface Entry {
  * Supervises the lab's programs. Their output goes to `<directory>/<name>.log`. Their standard input closes if the lab
  * dies.
  */
-export function createProcessTable(
+export function createProcessSupervisor(
   directory: string,
   on: {
     exited(name: string, exitStatus: string): void
     /** Called at every start and exit. */
     changed?(name: string, isRunning: boolean): void
   },
-): ProcessTable {
+): ProcessSupervisor {
   const entries = new Map<string, Entry>()
 
   function launch(entry: Entry): void {
@@ -132,7 +132,7 @@ export function createProcessTable(
   }
 }
 
-function spawnProgram({ namespace, command, args }: Program, logFile: string): RunningProgram {
+function spawnProgram({ namespace, command, args }: SupervisedProgram, logFile: string): RunningProgram {
   const log = fs.openSync(logFile, "a")
   const [file, words] =
     namespace === undefined ? [command, args] : ["ip", ["netns", "exec", namespace, command, ...args]]

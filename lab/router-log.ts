@@ -3,7 +3,7 @@ import type { LabLayout } from "./layout.ts"
 import { getRouterLogPath } from "./router.ts"
 
 /** Route changes and session restarts in BIRD's log. */
-export interface RouterEvents {
+export interface BirdLogEvents {
   /** Log lines about changes of the watched prefixes. */
   readonly changes: readonly string[]
   /** Number of completed graceful restarts (RFC 4724). */
@@ -11,17 +11,17 @@ export interface RouterEvents {
 }
 
 /** Returns a function that reads all events logged since this call. */
-export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => RouterEvents {
+export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => BirdLogEvents {
   const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
-  return () => parseRouterEvents(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
+  return () => parseBirdLogEvents(fs.readFileSync(file).subarray(from).toString("utf8"), prefixes)
 }
 
 /**
  * Parses lines such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` is an import and `<` an export. Every verb
  * except `ignored` is a change.
  */
-export function parseRouterEvents(text: string, prefixes: readonly string[]): RouterEvents {
+export function parseBirdLogEvents(text: string, prefixes: readonly string[]): BirdLogEvents {
   const changes: string[] = []
   let restarts = 0
   for (const line of text.split("\n")) {

@@ -1,14 +1,14 @@
 import fs from "node:fs"
 import { type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
-import type { Program } from "./processes.ts"
-import { isInstalled, runProgram } from "./run.ts"
+import type { SupervisedProgram } from "./processes.ts"
+import { isProgramInstalled, runProgram } from "./run.ts"
 
 export interface RouterRoute {
   readonly prefix: string
   readonly nextHops: readonly string[]
 }
 
-export const isBirdInstalled = (): Promise<boolean> => isInstalled("bird")
+export const isBirdInstalled = (): Promise<boolean> => isProgramInstalled("bird")
 
 const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.ctl`
 
@@ -18,7 +18,7 @@ export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bi
  * Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs` enables BFD at that
  * interval.
  */
-export function defineRouterProgram(lab: LabLayout, bfdMs?: number): Program {
+export function defineBirdProgram(lab: LabLayout, bfdMs?: number): SupervisedProgram {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
@@ -56,7 +56,7 @@ ${[...bfd, ...neighbours].join("\n")}
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
 export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
   const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
-  return parseRoutes(out)
+  return parseBirdRoutes(out)
 }
 
 /** Returns the next hops of the prefix in the router's kernel. */
@@ -68,7 +68,7 @@ export async function readKernelNextHops(lab: LabLayout, prefix: string): Promis
 }
 
 /** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
-export function parseRoutes(out: string): readonly RouterRoute[] {
+export function parseBirdRoutes(out: string): readonly RouterRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined
   for (const line of out.split("\n")) {

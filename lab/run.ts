@@ -2,7 +2,7 @@ import { execFile } from "node:child_process"
 import { UserError } from "../common/user-error.ts"
 
 /** The exit code, standard output and standard error of a program. */
-export interface RunResult {
+export interface ProgramRunResult {
   readonly code: number
   readonly out: string
   readonly error: string
@@ -13,7 +13,7 @@ export function runProgram(
   command: string,
   args: readonly string[],
   options: { readonly timeoutMs?: number; readonly input?: string } = {},
-): Promise<RunResult> {
+): Promise<ProgramRunResult> {
   return new Promise((resolve) => {
     const child = execFile(
       command,
@@ -30,7 +30,7 @@ export function runProgram(
 }
 
 /** Returns true if the program is on the PATH. */
-export async function isInstalled(program: string): Promise<boolean> {
+export async function isProgramInstalled(program: string): Promise<boolean> {
   return (await runProgram("sh", ["-c", `command -v ${program}`])).code === 0
 }
 
@@ -53,7 +53,7 @@ export function killProcess(pid: number): void {
 }
 
 /** Returns a function that runs the cleanup steps once, in reverse order. Steps can be added until its first call. */
-export function createCleanup(steps: readonly (() => Promise<void> | void)[]): () => Promise<void> {
+export function createCleanupFunction(steps: readonly (() => Promise<void> | void)[]): () => Promise<void> {
   let running: Promise<void> | undefined
   async function runSteps(): Promise<void> {
     for (const step of steps.toReversed()) await step()

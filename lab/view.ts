@@ -5,7 +5,7 @@ import { getKubeconfigPath } from "./layout.ts"
 import { isInUserNamespace } from "./privileges.ts"
 
 /** Returns commands that the user can try in another terminal. */
-export function listLabHints(lab: Lab): readonly string[] {
+export function listSuggestedLabCommands(lab: Lab): readonly string[] {
   return [
     "Inspect the lab from another terminal:",
     `  export KUBECONFIG=${getKubeconfigPath(lab.layout)}`,

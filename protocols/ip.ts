@@ -9,7 +9,7 @@ declare const brand: unique symbol
 export type Ip = string & { readonly [brand]: "Ip" }
 
 /** An IP address family. */
-export type Family = "ipv4" | "ipv6"
+export type IpFamily = "ipv4" | "ipv6"
 
 /**
  * Parses an address as strictly as Go's net.ParseIP: no leading zeros, short forms or zone. Returns undefined if it is
@@ -24,7 +24,7 @@ export function parseIp(text: string): Ip | undefined {
 }
 
 /** Returns the IP family of an address. */
-export const getIpFamily = (ip: Ip): Family => (ip.includes(":") ? "ipv6" : "ipv4")
+export const getIpFamily = (ip: Ip): IpFamily => (ip.includes(":") ? "ipv6" : "ipv4")
 
 /** Returns true for an address in fe80::/10 (RFC 4291 §2.5.6). The text must be canonical. */
 export const isIpv6LinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/i.test(address)
@@ -40,7 +40,7 @@ export function ipToNumber(ip: Ip): bigint {
 const mappedPrefix = 0xffffn << 32n
 
 /** Converts an integer to an address. It must fit the family's 32 or 128 bits. */
-export function ipFromNumber(number: bigint, family: Family): Ip {
+export function ipFromNumber(number: bigint, family: IpFamily): Ip {
   if (family === "ipv6" && number >> 32n === mappedPrefix >> 32n) return ipFromNumber(number & 0xffff_ffffn, "ipv4")
   return stringifyIp({ number, version: family === "ipv4" ? 4 : 6 }) as Ip
 }

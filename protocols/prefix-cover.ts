@@ -1,9 +1,9 @@
-import { type Family, ipToNumber } from "./ip.ts"
+import { type IpFamily, ipToNumber } from "./ip.ts"
 import { getAddressBits, type Prefix, toEnclosingPrefix } from "./prefix.ts"
 
 /** Aggregates prefixes into the fewest that cover exactly the same addresses. The result is sorted, IPv4 first. */
 export function aggregatePrefixes(prefixes: Iterable<Prefix>): readonly Prefix[] {
-  const byFamily: Record<Family, Prefix[]> = { ipv4: [], ipv6: [] }
+  const byFamily: Record<IpFamily, Prefix[]> = { ipv4: [], ipv6: [] }
   for (const prefix of prefixes) byFamily[prefix.family].push(prefix)
   return [...mergePrefixes(byFamily.ipv4), ...mergePrefixes(byFamily.ipv6)]
 }

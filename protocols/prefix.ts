@@ -1,15 +1,15 @@
-import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "./ip.ts"
+import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "./ip.ts"
 
 /** A CIDR block, host bits zero. `text` is its canonical form and works as a `Map` key. */
 export interface Prefix {
   readonly address: Ip
   readonly length: number
-  readonly family: Family
+  readonly family: IpFamily
   readonly text: string
 }
 
 /** Returns the address length of a family in bits. */
-export const getAddressBits = (family: Family): number => (family === "ipv4" ? 32 : 128)
+export const getAddressBits = (family: IpFamily): number => (family === "ipv4" ? 32 : 128)
 
 /** Returns the prefix of this length that contains the address. The length must be valid for the family. */
 export function toEnclosingPrefix(ip: Ip, length: number): Prefix {

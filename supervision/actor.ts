@@ -1,5 +1,5 @@
 import type { ActorRef } from "./reference.ts"
-import type { Environment } from "./environment.ts"
+import type { ActorEnvironment } from "./environment.ts"
 import type { Result } from "../common/result.ts"
 
 /**
@@ -10,7 +10,7 @@ import type { Result } from "../common/result.ts"
 export interface Actor<Config, State, Message> {
   /** The actor's type as shown in logs and in the actor tree, such as `pool` or `bgp-session`. */
   readonly kind: string
-  /** The supervision policy for this actor's children. Default: `defaultPolicy`. */
+  /** The supervision policy for this actor's children. Default: `defaultSupervisionPolicy`. */
   readonly supervision?: SupervisionPolicy
   start(config: Config, context: Context<Message>): State | Promise<State>
   receive(state: State, message: Message, context: Context<Message>): State | Promise<State>
@@ -31,15 +31,15 @@ export interface SupervisionPolicy {
 }
 
 /** When a child is restarted: always (`permanent`), only after a crash (`transient`), or never (`temporary`). */
-export type RestartType = "permanent" | "transient" | "temporary"
+export type ActorRestartPolicy = "permanent" | "transient" | "temporary"
 
 /** Describes a child actor to its supervisor. */
-export interface ChildSpec<Config, State, Message, ParentMessage = never> {
+export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
   /** The last segment of the actor's path. It must be unique among siblings. */
   readonly id: string
   readonly actor: Actor<Config, State, Message>
   readonly config: Config
-  readonly restart?: RestartType
+  readonly restart?: ActorRestartPolicy
   /** The timeout for `stop`. Default: 5 seconds. */
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
@@ -57,10 +57,10 @@ export interface MailboxLimits {
 }
 
 /** An actor in a worker thread of its own. Crash, exit and hang of the worker are crashes of the actor. */
-export interface ThreadSpec<Message, ParentMessage = never> {
+export interface ThreadActorSpec<Message, ParentMessage = never> {
   readonly id: string
-  readonly entry: ThreadEntry<Message>
-  readonly restart?: RestartType
+  readonly entry: ThreadEntryPoint<Message>
+  readonly restart?: ActorRestartPolicy
   readonly shutdownMs?: number
   /**
    * The check for a hung worker. The worker is pinged every `everyMs` and terminated after `silentMs` without a reply.
@@ -71,16 +71,16 @@ export interface ThreadSpec<Message, ParentMessage = never> {
 
 /**
  * The code that a thread runs.
- * - `module`: the file URL of a module that calls `serveThread`. The config must support structured clone. If it is a
+ * - `module`: the file URL of a module that calls `runActorInThisThread`. The config must support structured clone. If it is a
  * promise, the worker is created when it resolves.
  * - `inline`: runs the actor in the current thread, for simulations.
  */
-export type ThreadEntry<Message> =
+export type ThreadEntryPoint<Message> =
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 
 /** Describes how one incarnation of an actor ended. An incarnation lasts from a start or restart to the next exit. */
-export type Exit = {
+export type ActorExit = {
   readonly path: string
   readonly uid: number
   /**
@@ -92,33 +92,37 @@ export type Exit = {
 }
 
 /** The reason that an `ask` got no reply. */
-export type AskFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: Exit }
+export type ActorRequestFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: ActorExit }
 /** The reply to an `ask`, or the reason that none arrived. */
-export type AskResult<R> = Result<R, AskFailure>
+export type ActorRequestResult<R> = Result<R, ActorRequestFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
 export interface Context<Message> {
   /** A reference to this actor. It becomes invalid when the actor restarts. */
   readonly self: ActorRef<Message>
-  readonly environment: Environment
+  readonly environment: ActorEnvironment
   readonly log: Log
   /** Sends a message without waiting. Never throws. An undeliverable message is counted as a dead letter. */
   send<M>(to: ActorRef<M>, message: M): void
   /** Sends a message that overtakes ordinary messages in the mailbox. */
   sendUrgent<M>(to: ActorRef<M>, message: M): void
   /** Sends the request that `createRequest` builds, and waits for the reply, the target's exit or the timeout. Never rejects. */
-  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  ask<M, R>(
+    to: ActorRef<M>,
+    createRequest: (replyTo: ActorRef<R>) => M,
+    timeoutMs: number,
+  ): Promise<ActorRequestResult<R>>
   /**
    * Starts a child and returns a reference that survives its restarts.
    * @throws {Error} if the ID is in use.
    */
-  spawn<C, S, M>(child: ChildSpec<C, S, M, Message>): ActorRef<M>
+  spawn<C, S, M>(child: ChildActorSpec<C, S, M, Message>): ActorRef<M>
   /** Starts a child in a worker thread of its own. */
-  spawnThread<M>(thread: ThreadSpec<M, Message>): ActorRef<M>
+  spawnThread<M>(thread: ThreadActorSpec<M, Message>): ActorRef<M>
   /** Stops a child permanently. Without an argument, stops this actor after the current message. */
   stop(child?: ActorRef<never>): void
   /** Delivers one message when the target exits, or immediately if it does not exist. */
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => Message): void
+  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => Message): void
   unwatch(target: ActorRef<never>): void
   /** Named timers that end with the actor. Setting a name again cancels the earlier timer, even if it is already due. */
   readonly timers: {

@@ -1,34 +1,34 @@
 import { Actor as NactActor } from "nact/lib/actor.js"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Actor, Exit, MailboxLimits, RestartType } from "./actor.ts"
+import type { Actor, ActorExit, MailboxLimits, ActorRestartPolicy } from "./actor.ts"
 import { ActorContext } from "./context.ts"
-import { describeThrown } from "./describe.ts"
+import { formatThrownError } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type SystemMessage, Mailbox, cancelledMessage } from "./mailbox.ts"
+import { type ActorSystemMessage, Mailbox, cancelledMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Runnable } from "./run-queue.ts"
+import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
-import type { Cancel } from "./environment.ts"
+import type { CancelFunction } from "./environment.ts"
 
 export type AnyActor = Actor<unknown, unknown, unknown>
 
-/** A `ChildSpec` with defaults applied and type parameters erased. */
-export interface ResolvedChildSpec {
+/** A `ChildActorSpec` with defaults applied and type parameters erased. */
+export interface ResolvedChildActorSpec {
   readonly id: string
   readonly actor: AnyActor
   readonly config: unknown
-  readonly restart: RestartType
+  readonly restart: ActorRestartPolicy
   readonly shutdownMs: number
   readonly mailbox?: MailboxLimits
   readonly started?: (child: ActorRef<unknown>) => unknown
   /** Called synchronously when `start` has succeeded. */
   readonly ready?: () => void
-  readonly create: (kernel: ActorRuntime, parent: ActorCell, spec: ResolvedChildSpec) => ActorCell
+  readonly create: (kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildActorSpec) => ActorInstance
 }
 
-type Watcher = (exit: Exit) => void
+type Watcher = (exit: ActorExit) => void
 
 /** The number of messages after which an actor yields, so that one full mailbox does not starve other actors. */
 const maxMessagesPerRun = 32
@@ -39,18 +39,18 @@ const maxMessagesPerRun = 32
  *
  * A crash always stops the actor. Stopping waits for the current handler, stops the children, then calls `stop`.
  */
-export class ActorCell extends NactActor implements Runnable {
+export class ActorInstance extends NactActor implements RunnableTask {
   readonly kernel: ActorRuntime
-  readonly spec: ResolvedChildSpec
-  readonly parentCell: ActorCell | undefined
+  readonly spec: ResolvedChildActorSpec
+  readonly parentCell: ActorInstance | undefined
   readonly location: string
   readonly uid: number
   readonly mailbox: Mailbox
   phase: "waiting" | "starting" | "running" | "stopping" | "dead" = "waiting"
   handled = 0
   /** An earlier actor with the same path that was removed but is still stopping. This actor starts once that actor has exited. */
-  predecessor: ActorCell | undefined
-  exit: Exit | undefined
+  predecessor: ActorInstance | undefined
+  exit: ActorExit | undefined
   family: ChildSupervisor | undefined
   readonly context: ActorContext
   #state: unknown
@@ -60,14 +60,14 @@ export class ActorCell extends NactActor implements Runnable {
   #isQueued = false
   #isStopRequested = false
   #isDetached = false
-  #cancelTimeout: Cancel | undefined
+  #cancelTimeout: CancelFunction | undefined
   #watchers: Set<Watcher> | undefined
   #crashWatchers: Set<Watcher> | undefined
 
   constructor(
     kernel: ActorRuntime,
-    parent: ActorCell | undefined,
-    spec: ResolvedChildSpec,
+    parent: ActorInstance | undefined,
+    spec: ResolvedChildActorSpec,
     location: string,
     uid = kernel.nextUid(),
   ) {
@@ -94,7 +94,7 @@ export class ActorCell extends NactActor implements Runnable {
     this.#schedule()
   }
 
-  post(letter: SystemMessage): void {
+  post(letter: ActorSystemMessage): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()
@@ -167,7 +167,7 @@ export class ActorCell extends NactActor implements Runnable {
    * Calls `watcher` when the actor has exited. If `isEarly` is true, a crash is reported at once, before the actor has
    * cleaned up.
    */
-  watch(watcher: Watcher, isEarly = false): Cancel {
+  watch(watcher: Watcher, isEarly = false): CancelFunction {
     const sets = [(this.#watchers ??= new Set())]
     if (isEarly) sets.push((this.#crashWatchers ??= new Set()))
     for (const set of sets) set.add(watcher)
@@ -202,12 +202,12 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   crash(error: unknown): void {
-    this.end("crash", describeThrown(error), error instanceof Error ? error.stack : undefined)
+    this.end("crash", formatThrownError(error), error instanceof Error ? error.stack : undefined)
   }
 
   // The nact library calls the following methods. They are overridden so that this class controls the actor's lifecycle.
   override childSpawned(child: NactActor): void {
-    if (child instanceof ActorCell) super.childSpawned(child)
+    if (child instanceof ActorInstance) super.childSpawned(child)
     else this.kernel.nact.adopt(this, child)
   }
   override initializeState(): void {}
@@ -236,7 +236,7 @@ export class ActorCell extends NactActor implements Runnable {
   #handleNext(): void {
     try {
       const message = this.mailbox.take()
-      if (message === cancelledMessage) return
+      if (message === cancelledMessageMarker) return
       this.handled++
       this.kernel.messages++
       const next = this.spec.actor.receive(this.#state, message, this.context)
@@ -290,7 +290,7 @@ export class ActorCell extends NactActor implements Runnable {
   #onFailed(error: unknown): void {
     const isLate = this.isEnding
     if (isLate)
-      this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: describeThrown(error) })
+      this.kernel.log.warn("actor failed while stopping", { actor: this.location, error: formatThrownError(error) })
     const wasInFlight = this.#isInFlight
     this.#isInFlight = false
     if (!isLate) this.crash(error)
@@ -330,7 +330,7 @@ export class ActorCell extends NactActor implements Runnable {
   }
 
   #onStopFailed(error: unknown): void {
-    this.kernel.log.error("stop failed", { actor: this.location, error: describeThrown(error) })
+    this.kernel.log.error("stop failed", { actor: this.location, error: formatThrownError(error) })
     this.#finishExit()
   }
 

@@ -1,29 +1,29 @@
-import type { ChildSpec, Context, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
-import type { ActorCell } from "./cell.ts"
+import type { ChildActorSpec, Context, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
+import type { ActorInstance } from "./cell.ts"
 import { NamedTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel, Environment } from "./environment.ts"
+import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 
 interface Watch {
   isActive: boolean
-  cancel: Cancel
+  cancel: CancelFunction
 }
 
 /** Implements `Context` for one incarnation of an actor. */
 export class ActorContext implements Context<unknown> {
-  readonly #cell: ActorCell
+  readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>
   #log: Log | undefined
   #timers: NamedTimers | undefined
   #watches: Map<string, Watch> | undefined
-  #asks: Set<Cancel> | undefined
+  #asks: Set<CancelFunction> | undefined
 
-  constructor(cell: ActorCell) {
+  constructor(cell: ActorInstance) {
     this.#cell = cell
     this.self = cell.ref()
   }
 
-  get environment(): Environment {
+  get environment(): ActorEnvironment {
     return this.#cell.kernel.environment
   }
 
@@ -43,15 +43,19 @@ export class ActorContext implements Context<unknown> {
     this.#cell.kernel.deliver(to, message, true)
   }
 
-  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>> {
+  ask<M, R>(
+    to: ActorRef<M>,
+    createRequest: (replyTo: ActorRef<R>) => M,
+    timeoutMs: number,
+  ): Promise<ActorRequestResult<R>> {
     return this.#cell.kernel.ask(this.#cell.location, to, createRequest, timeoutMs, (this.#asks ??= new Set()))
   }
 
-  spawn<C, S, M>(child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
+  spawn<C, S, M>(child: ChildActorSpec<C, S, M, unknown>): ActorRef<M> {
     return this.#cell.kernel.spawn(this.#cell, child)
   }
 
-  spawnThread<M>(thread: ThreadSpec<M, unknown>): ActorRef<M> {
+  spawnThread<M>(thread: ThreadActorSpec<M, unknown>): ActorRef<M> {
     return this.#cell.kernel.spawnThread(this.#cell, thread)
   }
 
@@ -62,7 +66,7 @@ export class ActorContext implements Context<unknown> {
     this.#cell.family?.remove(child.path.slice(prefix.length), child.uid)
   }
 
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => unknown): void {
+  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => unknown): void {
     this.unwatch(target)
     if (this.#cell.isEnding) return
     const key = getWatchKey(target)

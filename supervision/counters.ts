@@ -1,18 +1,18 @@
-import type { SystemCounters } from "./introspection.ts"
+import type { ActorSystemCounters } from "./introspection.ts"
 
 /** The actor and message counters of one thread. */
 export interface ThreadCounters {
-  readonly counters: SystemCounters
+  readonly counters: ActorSystemCounters
   readonly deadLetters: Readonly<Partial<Record<DeadLetterReason, number>>>
 }
 
-export const zeroCounters: ThreadCounters = {
+export const emptyThreadCounters: ThreadCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
 /** Adds two sets of counters. `counters.deadLetters` is recomputed as the total of all reasons. */
-export function addCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
+export function addThreadCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
   const deadLetters = { ...a.deadLetters }
   for (const [reason, count] of Object.entries(b.deadLetters) as [DeadLetterReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count

@@ -14,9 +14,9 @@ import type { ActorRef } from "./reference.ts"
  */
 
 /** An update that an actor sends to keep other actors' copies of its desired state current. It can be sent between threads. */
-export interface StateUpdate<Header, Key, Value> {
+export interface DesiredStateUpdate<Header, Key, Value> {
   /** The actor that owns the state. Its `uid` changes when it restarts, and version numbers then start over. */
-  readonly owner: ActorRef<ResyncRequest>
+  readonly owner: ActorRef<DesiredStateResyncRequest>
   /** The name of this desired state. One actor can publish several desired states under different names. */
   readonly topic: string
   /** The version that this update applies to. Absent if the update is the full state. */
@@ -29,7 +29,7 @@ export interface StateUpdate<Header, Key, Value> {
 }
 
 /** Asks the actor that owns a desired state to send all of it again, because an update was missed. */
-export interface ResyncRequest {
+export interface DesiredStateResyncRequest {
   readonly kind: "resync"
   readonly topic: string
 }
@@ -41,20 +41,20 @@ export interface SavedDesiredState<Header, Key, Value> {
 }
 
 /** How often the owner of a desired state sends its version number to the recipients, so that they notice a lost update. */
-export const versionCheckIntervalMs = 10_000
+export const stateVersionCheckIntervalMs = 10_000
 
 /**
  * A versioned key-value state that one actor owns and sends to other actors as incremental updates. Do not mutate a header or
  * a value after setting it.
  */
 export class DesiredState<Header, Key, Value> {
-  readonly #origin: Pick<StateUpdate<Header, Key, Value>, "owner" | "topic">
+  readonly #origin: Pick<DesiredStateUpdate<Header, Key, Value>, "owner" | "topic">
   #entries = new Map<Key, Value>()
   #changes = new Map<Key, Value | undefined>()
   #header: Header | undefined
   #version = 0
 
-  constructor(owner: ActorRef<ResyncRequest>, topic: string) {
+  constructor(owner: ActorRef<DesiredStateResyncRequest>, topic: string) {
     this.#origin = { owner, topic }
   }
 
@@ -83,7 +83,7 @@ export class DesiredState<Header, Key, Value> {
   }
 
   /** Returns the update for all changes since the last commit, or undefined if there are none. The first update is full. */
-  commit(header: Header): StateUpdate<Header, Key, Value> | undefined {
+  commit(header: Header): DesiredStateUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
     if (this.isPublished && !hasNewHeader && entries.size === 0) return undefined
@@ -101,7 +101,7 @@ export class DesiredState<Header, Key, Value> {
   }
 
   /** Returns an update that contains the whole state, or undefined if there is no state yet. */
-  fullUpdate(): StateUpdate<Header, Key, Value> | undefined {
+  fullUpdate(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (this.#header === undefined) return undefined
     return { ...this.#origin, version: this.#version, header: this.#header, entries: new Map(this.#entries) }
   }
@@ -110,7 +110,7 @@ export class DesiredState<Header, Key, Value> {
    * Returns an update that carries only the current version, so that a recipient can notice a missed update. Returns
    * undefined before the first `commit`.
    */
-  versionCheck(): StateUpdate<Header, Key, Value> | undefined {
+  versionCheck(): DesiredStateUpdate<Header, Key, Value> | undefined {
     if (!this.isPublished) return undefined
     return { ...this.#origin, baseVersion: this.#version, version: this.#version, entries: new Map() }
   }
@@ -145,7 +145,7 @@ export class DesiredStateReplica<Header, Key, Value> {
    * state, and returns undefined.
    */
   apply(
-    update: StateUpdate<Header, Key, Value>,
+    update: DesiredStateUpdate<Header, Key, Value>,
     context: Pick<Context<never>, "send">,
   ): ReadonlyMap<Key, Value | undefined> | undefined {
     const { owner, topic, baseVersion, version, header, entries } = update

@@ -4,13 +4,13 @@ import type { Result } from "../common/result.ts"
  * An actor's only access to time, random numbers and the network. `real-environment.ts` uses the operating system. The
  * simulator uses virtual time and a seed.
  */
-export interface Environment {
+export interface ActorEnvironment {
   readonly clock: Clock
   readonly timers: Timers
   /** Schedules a callback for the next iteration of the event loop, like `setImmediate`. */
-  immediate(run: () => void): Cancel
-  readonly random: Random
-  readonly network: Network
+  immediate(run: () => void): CancelFunction
+  readonly random: RandomNumberSource
+  readonly network: SocketApi
   readonly packets: PacketSocketApi
   readonly datagrams: DatagramSocketApi
   /** Access to the kernel's routes and policy rules. Absent in threads that do not manage them. */
@@ -27,7 +27,7 @@ export interface Environment {
 }
 
 /** Cancels a timer, watch or subscription. */
-export type Cancel = () => void
+export type CancelFunction = () => void
 
 /** The source of the current time. */
 export interface Clock {
@@ -43,11 +43,11 @@ export interface Timers {
    * Calls `run` after the delay. As an optimization, `run` may return `"settled"` to say that it started no asynchronous
    * work. Threads that run on `io/poll-loop.ts` then skip an iteration of Node's event loop.
    */
-  after(delayMs: number, run: () => unknown): Cancel
+  after(delayMs: number, run: () => unknown): CancelFunction
 }
 
 /** The source of random numbers. It is seeded in simulations. */
-export interface Random {
+export interface RandomNumberSource {
   /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
   bytes(length: number): Uint8Array
@@ -69,11 +69,11 @@ export interface NetworkError {
 type Outcome<T> = Result<T, NetworkError>
 
 /** UDP and TCP sockets. */
-export interface Network {
+export interface SocketApi {
   openUdp(at: Endpoint, on: UdpHandlers): Promise<Outcome<BoundUdpSocket>>
-  listenTcp(at: TcpListenOptions, on: ListenHandlers): Promise<Outcome<TcpListener>>
+  listenTcp(at: TcpListenOptions, on: TcpListenerHandlers): Promise<Outcome<TcpListener>>
   /** Starts to connect and returns immediately. `on.opened` reports success. `on.closed` is always called exactly once. */
-  connectTcp(to: TcpTarget, on: TcpHandlers): TcpConnection
+  connectTcp(to: TcpConnectOptions, on: TcpHandlers): TcpConnection
   /** True if `connectTcp` supports TCP MD5 signatures (RFC 2385). */
   readonly supportsTcpMd5?: boolean
   /** True if `connectTcp` supports TCP-AO (RFC 5925). */
@@ -113,7 +113,7 @@ export interface TcpListenOptions extends Endpoint {
   /** The TTL or hop limit of outgoing segments, including the SYN-ACK. */
   readonly ttl?: number
 }
-export interface ListenHandlers {
+export interface TcpListenerHandlers {
   connection(connection: TcpConnection): TcpHandlers
   error(error: NetworkError): void
 }
@@ -121,24 +121,24 @@ export interface ListenHandlers {
 export interface TcpListener {
   readonly local: Endpoint
   /** Sets the key for future connections from `peer`. An empty object removes it. Absent if unsupported. */
-  readonly setKey?: (peer: string, key: TcpKey) => Outcome<void>
+  readonly setKey?: (peer: string, key: TcpAuthenticationKey) => Outcome<void>
   /** Stops listening. Established connections stay open. */
   close(): void
 }
 /** Either a TCP MD5 password or a TCP-AO key. It must not appear in logs or errors. */
-export interface TcpKey {
+export interface TcpAuthenticationKey {
   readonly md5Password?: string
-  readonly authentication?: TcpAuthentication
+  readonly authentication?: TcpAoMasterKeyTuple
 }
 
 /** The destination and socket options of an outgoing TCP connection. */
-export interface TcpTarget extends Endpoint {
+export interface TcpConnectOptions extends Endpoint {
   readonly timeoutMs: number
   readonly sourceAddress?: string
-  /** The TCP MD5 password (RFC 2385). It requires `Network.supportsTcpMd5`, and must not appear in logs or errors. */
+  /** The TCP MD5 password (RFC 2385). It requires `SocketApi.supportsTcpMd5`, and must not appear in logs or errors. */
   readonly md5Password?: string
-  /** The TCP-AO key (RFC 5925). It requires `Network.supportsTcpAo`, and must not appear in logs or errors. */
-  readonly authentication?: TcpAuthentication
+  /** The TCP-AO key (RFC 5925). It requires `SocketApi.supportsTcpAo`, and must not appear in logs or errors. */
+  readonly authentication?: TcpAoMasterKeyTuple
   /**
    * True for BGP unnumbered: the socket connects to the router that is discovered on the interface `device`, and `address`
    * only names the peer. Requires `supportsTcpRouting`.
@@ -152,7 +152,7 @@ export interface TcpTarget extends Endpoint {
   readonly minimumTtl?: number
 }
 /** A Master Key Tuple of TCP-AO (RFC 5925 §3.1). It is used for the whole connection. */
-export interface TcpAuthentication {
+export interface TcpAoMasterKeyTuple {
   /** The master key, at most 80 bytes in UTF-8. */
   readonly key: string
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
@@ -200,14 +200,14 @@ export interface PacketSocketApi {
    */
   interfaces(source?: "cached"): Outcome<readonly NetworkInterface[]>
   /** Calls `changed` after any change of links or addresses. The caller should then read `interfaces` again. */
-  watchInterfaces(changed: () => void): Outcome<Cancel>
-  open(at: PacketFilter, on: PacketHandlers): Outcome<PacketSocket>
+  watchInterfaces(changed: () => void): Outcome<CancelFunction>
+  open(at: PacketFilter, on: PacketSocketHandlers): Outcome<PacketSocket>
   /** Opens a socket for `troupe capture`, which sees received and sent frames. Absent if unsupported. */
-  readonly capture?: (at: CaptureFilter, on: PacketHandlers) => Outcome<PacketSocket>
+  readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => Outcome<PacketSocket>
 }
 
 /** Selects the packets to capture: all gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
-export interface CaptureFilter {
+export interface PacketCaptureFilter {
   readonly interfaceIndex: number
   /** The IPv4 or IPv6 address whose packets are captured, as text. */
   readonly address: string
@@ -261,7 +261,7 @@ export interface PacketFilter {
   readonly receive?: "all-multicast" | "promiscuous"
 }
 /** Callbacks for a packet socket. */
-export interface PacketHandlers {
+export interface PacketSocketHandlers {
   /** Called for each received frame. `bytes` is valid only during the call. Copy it to keep it. */
   frame(bytes: Uint8Array): void
   /** Called when the socket's receive queue is empty. During a flood, it is also called every few hundred frames. */
@@ -280,10 +280,10 @@ export interface PacketSocket {
 
 /** Opens UDP sockets that report the TTL and interface of each datagram, as BFD requires. */
 export interface DatagramSocketApi {
-  open(at: DatagramBinding, on: DatagramHandlers): Outcome<DatagramSocket>
+  open(at: DatagramBindOptions, on: DatagramHandlers): Outcome<DatagramSocket>
 }
 /** The local address and options of a `DatagramSocket`. */
-export interface DatagramBinding extends Endpoint {
+export interface DatagramBindOptions extends Endpoint {
   /** The outgoing TTL or hop limit, from 1 to 255. */
   readonly ttl: number
   /** Binds the socket to this interface or VRF. */
@@ -314,7 +314,7 @@ export interface DatagramSocket {
 /** Manages kernel routes and policy rules. A protocol number identifies Troupe's entries, also after a crash. */
 export interface KernelRoutingApi {
   /** Lists Troupe's routes and rules of both address families. */
-  listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRule[] }>
+  listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
   /** Applies the changes in order and returns one result for each. The changes are idempotent. */
   apply(changes: readonly RoutingChange[]): readonly Outcome<void>[]
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
@@ -330,7 +330,7 @@ export interface KernelRoute {
   readonly nextHops: readonly { readonly gateway: string; readonly interfaceIndex: number }[]
 }
 /** A policy rule that selects a table by source prefix. Rules with a lower `priority` are evaluated first. */
-export interface KernelRule {
+export interface KernelRoutingRule {
   readonly from: string
   readonly table: number
   readonly priority: number
@@ -342,8 +342,8 @@ export type RoutingChange =
   /** Adds a route, and replaces any with the same table, prefix and metric. */
   | { readonly kind: "set-route"; readonly route: KernelRoute }
   | { readonly kind: "remove-route"; readonly route: KernelRoute }
-  | { readonly kind: "set-rule"; readonly rule: KernelRule }
-  | { readonly kind: "remove-rule"; readonly rule: KernelRule }
+  | { readonly kind: "set-rule"; readonly rule: KernelRoutingRule }
+  | { readonly kind: "remove-rule"; readonly rule: KernelRoutingRule }
 
 /** Read-only access to the host's network configuration. */
 export interface HostNetworkReader {
@@ -355,9 +355,9 @@ export interface HostNetworkReader {
     readonly proxyArp: boolean
   }>
   /** Lists entries of the ARP and NDP tables. */
-  neighbours(limit: number): Outcome<readonly HostNeighbour[]>
+  neighbours(limit: number): Outcome<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
-  listRoutes(limit: number): Outcome<readonly HostRoute[]>
+  listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
   /** Returns whether a packet on this interface passes the reverse path filter. `to` must be a local address. */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
@@ -366,7 +366,7 @@ export interface HostNetworkReader {
   tcpCounters(): ReadonlyMap<string, number>
 }
 /** An entry of the kernel's ARP or NDP table. */
-export interface HostNeighbour {
+export interface NeighborTableEntry {
   readonly address: string
   readonly interfaceIndex: number
   /** The neighbor's MAC: six bytes, or empty if the entry is unresolved. */
@@ -374,7 +374,7 @@ export interface HostNeighbour {
   readonly state: "incomplete" | "reachable" | "stale" | "delay" | "probe" | "failed" | "noarp" | "permanent"
 }
 /** A unicast route with its first next hop. */
-export interface HostRoute {
+export interface HostRoutingTableEntry {
   /** The destination prefix, in canonical CIDR notation. */
   readonly prefix: string
   readonly interfaceIndex: number

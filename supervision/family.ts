@@ -1,7 +1,13 @@
-import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
+import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
-import { defaultPolicy, type SupervisorEffect, onExit, type SupervisedChild, type Supervisor } from "./policy.ts"
-import type { Cancel } from "./environment.ts"
+import {
+  defaultSupervisionPolicy,
+  type SupervisorEffect,
+  decideOnChildExit,
+  type SupervisedChild,
+  type SupervisorState,
+} from "./policy.ts"
+import type { CancelFunction } from "./environment.ts"
 
 /**
  * How long the next child's start waits for the previous child to finish starting. It applies only to the `one_for_one`
@@ -10,13 +16,13 @@ import type { Cancel } from "./environment.ts"
 const siblingWaitMs = 5_000
 
 interface Child extends SupervisedChild {
-  readonly spec: ResolvedChildSpec
+  readonly spec: ResolvedChildActorSpec
   failures: number
   readySinceMs: number | undefined
   restarts: number
   lastError: string | undefined
   /** The child's running actor. Undefined between an exit and the restart. */
-  cell: ActorCell | undefined
+  cell: ActorInstance | undefined
   /** The pending restart that includes this child, if any. */
   plan: RestartPlan | undefined
 }
@@ -26,27 +32,27 @@ interface RestartPlan {
   readonly afterMs: number
 }
 
-/** Manages the children of one actor and performs the restarts that `onExit` decides. */
+/** Manages the children of one actor and performs the restarts that `decideOnChildExit` decides. */
 export class ChildSupervisor {
-  readonly #owner: ActorCell
+  readonly #owner: ActorInstance
   readonly #children = new Map<string, Child>()
   /** Removed children that are still stopping. */
-  readonly #leaving = new Set<ActorCell>()
+  readonly #leaving = new Set<ActorInstance>()
   /** The most recently removed child for each ID. */
-  readonly #leavingById = new Map<string, ActorCell>()
-  #supervisor: Supervisor
-  readonly #toStart = new Fifo<ActorCell>()
-  #starting: ActorCell | undefined
+  readonly #leavingById = new Map<string, ActorInstance>()
+  #supervisor: SupervisorState
+  readonly #toStart = new Fifo<ActorInstance>()
+  #starting: ActorInstance | undefined
   #isStartScheduled = false
-  #siblingWait: Cancel | undefined
-  readonly #delays = new Set<Cancel>()
+  #siblingWait: CancelFunction | undefined
+  readonly #delays = new Set<CancelFunction>()
   #onStopped: (() => void) | undefined
   #toStop: Child[] = []
 
-  constructor(owner: ActorCell) {
+  constructor(owner: ActorInstance) {
     this.#owner = owner
     this.#supervisor = {
-      policy: owner.spec.actor.supervision ?? defaultPolicy,
+      policy: owner.spec.actor.supervision ?? defaultSupervisionPolicy,
       children: this.#children,
       recentMs: [],
     }
@@ -56,7 +62,7 @@ export class ChildSupervisor {
    * Adds a child and schedules its start.
    * @throws {Error} if the ID is empty or in use, or if the parent is stopping.
    */
-  add(spec: ResolvedChildSpec): ActorCell {
+  add(spec: ResolvedChildActorSpec): ActorInstance {
     const { location, kernel } = this.#owner
     const path = `${location}/${spec.id}`
     if (spec.id === "") throw new Error(`cannot start a child actor of ${location} with an empty ID`)
@@ -93,7 +99,7 @@ export class ChildSupervisor {
   }
 
   /** Handles a child whose `start` has succeeded: notifies the parent, and starts the next child. */
-  onChildStarted(cell: ActorCell): void {
+  onChildStarted(cell: ActorInstance): void {
     const child = this.#children.get(cell.spec.id)
     if (child?.cell === cell) {
       child.readySinceMs = this.#nowMs()
@@ -107,7 +113,7 @@ export class ChildSupervisor {
   }
 
   /** Handles the exit of a child, and applies the supervision policy to it. */
-  onChildExited(cell: ActorCell): void {
+  onChildExited(cell: ActorInstance): void {
     if (this.#leaving.delete(cell) && this.#leavingById.get(cell.spec.id) === cell) {
       const predecessor = findLivePredecessor(cell.predecessor)
       if (predecessor === undefined) this.#leavingById.delete(cell.spec.id)
@@ -139,11 +145,11 @@ export class ChildSupervisor {
     for (const cell of this.#leaving) yield { spec: cell.spec, cell, restarts: 0, lastError: undefined }
   }
 
-  #decide(child: Child, cell: ActorCell): void {
+  #decide(child: Child, cell: ActorInstance): void {
     const { kernel } = this.#owner
     const exit = cell.exit ?? { reason: "normal" }
     const { id } = child.spec
-    const [next, effects] = onExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
+    const [next, effects] = decideOnChildExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
     this.#supervisor = next
     const stop = effects.find((effect) => effect.kind === "stop")?.ids ?? []
     for (const effect of effects) this.#perform(effect, child, stop)
@@ -209,11 +215,11 @@ export class ChildSupervisor {
     })
   }
 
-  #create(spec: ResolvedChildSpec): ActorCell {
+  #create(spec: ResolvedChildActorSpec): ActorInstance {
     return spec.create(this.#owner.kernel, this.#owner, spec)
   }
 
-  #enqueue(cell: ActorCell): void {
+  #enqueue(cell: ActorInstance): void {
     this.#toStart.push(cell)
     this.#scheduleNextStart()
   }
@@ -238,7 +244,7 @@ export class ChildSupervisor {
     })
   }
 
-  #startNext(cell: ActorCell): void {
+  #startNext(cell: ActorInstance): void {
     if (this.#starting !== cell) return
     this.#siblingWait?.()
     this.#siblingWait = undefined
@@ -269,7 +275,7 @@ export class ChildSupervisor {
 }
 
 /** Follows the `predecessor` links from `cell`, and returns the first actor that has not exited yet. */
-function findLivePredecessor(cell: ActorCell | undefined): ActorCell | undefined {
+function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell
 }

@@ -1,15 +1,15 @@
 import type { System as NactSystem } from "nact/lib/actor.js"
 import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
-import type { ChildSpec, Exit, Log, ThreadSpec, AskResult } from "./actor.ts"
-import { ActorCell, type ResolvedChildSpec } from "./cell.ts"
-import { type DeadLetterReason, zeroCounters, addCounters, type ThreadCounters } from "./counters.ts"
+import type { ChildActorSpec, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
+import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
+import { type DeadLetterReason, emptyThreadCounters, addThreadCounters, type ThreadCounters } from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
-import { NactAdapter } from "./nact-adapter.ts"
+import { NactLibraryAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
-import { RunQueue } from "./run-queue.ts"
+import { ActorRunQueue } from "./run-queue.ts"
 import { defaultThreadLivenessCheck, createThreadSpec } from "./thread-host.ts"
-import type { Cancel, Environment } from "./environment.ts"
+import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
 
@@ -21,15 +21,15 @@ export interface DeadLetter {
 }
 
 /** The channel to another thread. */
-export interface ThreadLink {
+export interface InterThreadChannel {
   send(to: ActorRef<never>, message: unknown, isUrgent: boolean): void
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): Cancel
+  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly: boolean): CancelFunction
   kill(path: string, reason: string): Promise<boolean>
 }
 
 export interface ActorRuntimeOptions {
   readonly thread: string
-  readonly environment: Environment
+  readonly environment: ActorEnvironment
   readonly log: Log
   readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
@@ -39,33 +39,33 @@ export interface ActorRuntimeOptions {
   readonly uidBase: number
 }
 
-export const defaultShutdownMs = 5_000
+export const defaultShutdownTimeoutMs = 5_000
 const replySuffix = "#ask"
 let systems = 0
 
 /** The actor runtime of one thread. It registers actors, routes messages and counts dead letters. */
 export class ActorRuntime {
   readonly thread: string
-  readonly environment: Environment
+  readonly environment: ActorEnvironment
   readonly log: Log
-  readonly queue: RunQueue
+  readonly queue: ActorRunQueue
   readonly tree: NactSystem
-  readonly nact: NactAdapter
+  readonly nact: NactLibraryAdapter
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
-  readonly guardian: ActorCell
+  readonly guardian: ActorInstance
   readonly deadLetters = new Map<DeadLetterReason, number>()
   messages = 0
   restarts = 0
   /** Child threads, by the path of their actor. */
-  readonly threads = new Map<string, ThreadLink>()
+  readonly threads = new Map<string, InterThreadChannel>()
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
-  uplink: { readonly link: ThreadLink; readonly rootPath: string } | undefined
+  uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
   readonly threadCounters = new Map<number, ThreadCounters>()
-  #retired: ThreadCounters = zeroCounters
+  #retired: ThreadCounters = emptyThreadCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
   readonly #sink: ((letter: DeadLetter) => void) | undefined
-  readonly #cells = new Map<string, ActorCell>()
+  readonly #cells = new Map<string, ActorInstance>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
   #actors = 0
@@ -77,7 +77,7 @@ export class ActorRuntime {
     this.#sink = options.deadLetter
     this.crashed = options.crashed
     this.#uid = options.uidBase
-    this.queue = new RunQueue(options.environment)
+    this.queue = new ActorRunQueue(options.environment)
     // The nact library silently replaces an actor system that has the same name, so append a unique number.
     const name = `${options.thread.replace(/[^a-z0-9-]/gi, "-")}-${++systems}`
     startNact({ name })
@@ -85,16 +85,16 @@ export class ActorRuntime {
     if (tree === undefined)
       throw new Error(`the nact library cannot find the actor system ${name} that it just started`)
     this.tree = tree
-    this.nact = new NactAdapter(this)
-    const guardian: ResolvedChildSpec = {
+    this.nact = new NactLibraryAdapter(this)
+    const guardian: ResolvedChildActorSpec = {
       id: "root",
       actor: { kind: "system", start: () => undefined, receive: (state) => state },
       config: undefined,
       restart: "temporary",
-      shutdownMs: defaultShutdownMs,
-      create: (kernel) => new ActorCell(kernel, undefined, guardian, options.base),
+      shutdownMs: defaultShutdownTimeoutMs,
+      create: (kernel) => new ActorInstance(kernel, undefined, guardian, options.base),
     }
-    this.guardian = new ActorCell(this, undefined, guardian, options.base)
+    this.guardian = new ActorInstance(this, undefined, guardian, options.base)
     this.guardian.begin()
   }
 
@@ -103,7 +103,7 @@ export class ActorRuntime {
   }
 
   /** Resolves a reference to an actor in this thread. Returns undefined if there is none. */
-  findCell({ path, uid }: ActorRef<never>): ActorCell | undefined {
+  findCell({ path, uid }: ActorRef<never>): ActorInstance | undefined {
     const cell = this.#cells.get(path)
     return uid === 0 || uid === cell?.uid ? cell : undefined
   }
@@ -112,18 +112,18 @@ export class ActorRuntime {
     return this.#cells.get(path)?.isEnding === false
   }
 
-  spawn<C, S, M>(parent: ActorCell, child: ChildSpec<C, S, M, unknown>): ActorRef<M> {
-    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownMs, mailbox, started } = child
-    const create: ResolvedChildSpec["create"] = (kernel, parent, spec) =>
-      kernel.register(new ActorCell(kernel, parent, spec, `${parent.location}/${spec.id}`))
+  spawn<C, S, M>(parent: ActorInstance, child: ChildActorSpec<C, S, M, unknown>): ActorRef<M> {
+    const { id, actor, config, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, mailbox, started } = child
+    const create: ResolvedChildActorSpec["create"] = (kernel, parent, spec) =>
+      kernel.register(new ActorInstance(kernel, parent, spec, `${parent.location}/${spec.id}`))
     const cell = this.#getSupervisor(parent).add(
       omitUndefined({ id, actor, config, restart, shutdownMs, mailbox, started, create }),
     )
     return { thread: this.thread, path: cell.location, uid: 0 }
   }
 
-  spawnThread<M>(parent: ActorCell, thread: ThreadSpec<M, unknown>): ActorRef<M> {
-    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownMs, started } = thread
+  spawnThread<M>(parent: ActorInstance, thread: ThreadActorSpec<M, unknown>): ActorRef<M> {
+    const { id, entry, restart = "permanent", shutdownMs = defaultShutdownTimeoutMs, started } = thread
     const common = { id, config: entry.config, restart, shutdownMs, started }
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
@@ -132,13 +132,13 @@ export class ActorRuntime {
     return { thread: id, path: cell.location, uid: 0 }
   }
 
-  register(cell: ActorCell): ActorCell {
+  register(cell: ActorInstance): ActorInstance {
     this.#cells.set(cell.location, cell)
     this.#actors++
     return cell
   }
 
-  unregister(cell: ActorCell): void {
+  unregister(cell: ActorInstance): void {
     if (this.#cells.get(cell.location) === cell) this.#cells.delete(cell.location)
     if (cell !== this.guardian) this.#actors--
   }
@@ -159,7 +159,7 @@ export class ActorRuntime {
    * Calls `onExit` once when the target actor exits, or immediately if it does not exist. If `isEarly` is true, a crash is
    * reported before the actor has cleaned up.
    */
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly = false): Cancel {
+  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly = false): CancelFunction {
     const cell = this.#cells.get(target.path)
     if (cell !== undefined && (target.uid === 0 || target.uid === cell.uid)) {
       if (!(isEarly && cell.exit?.reason === "crash")) return cell.watch(onExit, isEarly)
@@ -178,19 +178,19 @@ export class ActorRuntime {
     to: ActorRef<M>,
     createRequest: (replyTo: ActorRef<R>) => M,
     timeoutMs: number,
-    pending: Set<Cancel>,
-  ): Promise<AskResult<R>> {
+    pending: Set<CancelFunction>,
+  ): Promise<ActorRequestResult<R>> {
     return new Promise((resolve) => {
       const uid = this.nextUid()
       const message = createRequest({ thread: this.thread, path: from + replySuffix, uid })
-      let cleanups: Cancel[] = []
-      const settle = (outcome: AskResult<R>) => {
+      let cleanups: CancelFunction[] = []
+      const settle = (outcome: ActorRequestResult<R>) => {
         if (!this.#asks.delete(uid)) return
         for (const cancel of cleanups) cancel()
         pending.delete(abandon)
         resolve(outcome)
       }
-      const fail = (exit: Exit) => settle(err({ kind: "exit", exit }))
+      const fail = (exit: ActorExit) => settle(err({ kind: "exit", exit }))
       const abandon = () => fail({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
@@ -214,7 +214,7 @@ export class ActorRuntime {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(addCounters, zeroCounters)
+    return [...threads, own].reduce(addThreadCounters, emptyThreadCounters)
   }
 
   /** Adds the counters of an exited thread to the running totals, except for its number of actors. */
@@ -222,11 +222,11 @@ export class ActorRuntime {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
     this.threadCounters.delete(uid)
-    this.#retired = addCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = addThreadCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
   /** Calls `onEnded` when the root supervisor and all other actors have exited. */
-  onEnd(onEnded: (exit: Exit) => void): void {
+  onEnd(onEnded: (exit: ActorExit) => void): void {
     const { exit } = this.guardian
     if (this.guardian.phase === "dead" && exit !== undefined) return onEnded(exit)
     this.guardian.watch((exit) => {
@@ -235,7 +235,7 @@ export class ActorRuntime {
     })
   }
 
-  #getSupervisor(parent: ActorCell): ChildSupervisor {
+  #getSupervisor(parent: ActorInstance): ChildSupervisor {
     return (parent.family ??= new ChildSupervisor(parent))
   }
 
@@ -251,7 +251,7 @@ export class ActorRuntime {
   }
 
   /** Returns the link toward a path in another thread, or undefined if there is none. */
-  #findLink(path: string): ThreadLink | undefined {
+  #findLink(path: string): InterThreadChannel | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {
         const link = this.threads.get(at)

@@ -8,14 +8,14 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * built on delivery, so a timer that was cancelled meanwhile delivers nothing. These messages cannot flood a mailbox, so they
  * do not count against its capacity.
  */
-export interface SystemMessage {
+export interface ActorSystemMessage {
   /** Builds the message to deliver. Returns undefined if its timer or watch was cancelled. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: SystemMessage
-  constructor(letter: SystemMessage) {
+  readonly letter: ActorSystemMessage
+  constructor(letter: ActorSystemMessage) {
     this.letter = letter
   }
 }
@@ -53,19 +53,19 @@ export class Mailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: SystemMessage): void {
+  post(letter: ActorSystemMessage): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** Dequeues the next message. Returns `cancelledMessage` for a cancelled system message. */
+  /** Dequeues the next message. Returns `cancelledMessageMarker` for a cancelled system message. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
     if (!(item instanceof Sealed)) return item
     this.#systemMessages--
     const opened = item.letter.open()
-    return opened === undefined ? cancelledMessage : opened.message
+    return opened === undefined ? cancelledMessageMarker : opened.message
   }
 
   /** Empties the mailbox and passes all but system messages to `onUnread`. */
@@ -93,4 +93,4 @@ export class Mailbox {
   }
 }
 
-export const cancelledMessage = Symbol("nothing")
+export const cancelledMessageMarker = Symbol("nothing")

@@ -1,7 +1,7 @@
 import type { Ref } from "nact"
 import type { Actor as NactActor, Target } from "nact/lib/actor.js"
 import type { Actor, Context } from "./actor.ts"
-import type { ActorCell } from "./cell.ts"
+import type { ActorInstance } from "./cell.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 
@@ -16,7 +16,7 @@ declare module "nact" {
 const idle = Symbol("idle")
 
 /** Makes nact's `dispatch`, `query`, `stop` and `spawn` work on our actors. */
-export class NactAdapter {
+export class NactLibraryAdapter {
   readonly #kernel: ActorRuntime
 
   constructor(kernel: ActorRuntime) {
@@ -43,7 +43,7 @@ export class NactAdapter {
   }
 
   /** Takes an actor that was created with the nact library's `spawn`, and replaces it with an equivalent supervised actor. */
-  adopt(parent: ActorCell, spawned: NactActor): void {
+  adopt(parent: ActorInstance, spawned: NactActor): void {
     spawned.initializeState = () => {}
     spawned.setTimeout = () => {}
     const ref = this.#kernel.spawn(parent, {

@@ -1,11 +1,11 @@
-import type { ActorCell } from "./cell.ts"
-import type { Cancel } from "./environment.ts"
+import type { ActorInstance } from "./cell.ts"
+import type { CancelFunction } from "./environment.ts"
 
 interface Timer {
   readonly message: unknown
   readonly periodMs: number | undefined
   dueMs: number
-  cancel: Cancel
+  cancel: CancelFunction
   /** True while the timer's message is in the mailbox. */
   isQueued: boolean
 }
@@ -15,10 +15,10 @@ interface Timer {
  * actors never see stale timers.
  */
 export class NamedTimers {
-  readonly #cell: ActorCell
+  readonly #cell: ActorInstance
   readonly #timers = new Map<string, Timer>()
 
-  constructor(cell: ActorCell) {
+  constructor(cell: ActorInstance) {
     this.#cell = cell
   }
 

@@ -1,8 +1,8 @@
-import type { Exit, RestartType, SupervisionPolicy } from "./actor.ts"
-import type { Random } from "./environment.ts"
+import type { ActorExit, ActorRestartPolicy, SupervisionPolicy } from "./actor.ts"
+import type { RandomNumberSource } from "./environment.ts"
 
 /** The default supervision policy. After ten restarts within a minute, the next failure escalates to the parent. */
-export const defaultPolicy: SupervisionPolicy = {
+export const defaultSupervisionPolicy: SupervisionPolicy = {
   strategy: "one_for_one",
   intensity: { restarts: 10, withinMs: 60_000 },
   backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
@@ -10,14 +10,14 @@ export const defaultPolicy: SupervisionPolicy = {
 
 /** The state of a child that restart decisions depend on. */
 export interface SupervisedChild {
-  readonly restart: RestartType
+  readonly restart: ActorRestartPolicy
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
   /** The monotonic time at which `start` succeeded. Undefined until then. */
   readonly readySinceMs: number | undefined
 }
 
-export interface Supervisor {
+export interface SupervisorState {
   readonly policy: SupervisionPolicy
   /**
    * The children in start order. This is the runtime's own map and not a copy, because copying it on each crash would be too
@@ -41,13 +41,13 @@ export type SupervisorEffect =
  * Decides which children to stop and restart after child `id` has exited. The function has no side effects: the caller
  * applies the returned effects, and stores the `failures` count of the `start` effect on that child.
  */
-export function onExit(
-  supervisor: Supervisor,
+export function decideOnChildExit(
+  supervisor: SupervisorState,
   id: string,
-  exit: Pick<Exit, "reason" | "error">,
+  exit: Pick<ActorExit, "reason" | "error">,
   nowMs: number,
-  random: Pick<Random, "u32">,
-): [Supervisor, SupervisorEffect[]] {
+  random: Pick<RandomNumberSource, "u32">,
+): [SupervisorState, SupervisorEffect[]] {
   const child = supervisor.children.get(id)
   if (child === undefined) return [supervisor, []]
   if (!shouldRestart(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
@@ -78,11 +78,11 @@ export function onExit(
   return [{ ...supervisor, recentMs: counted }, effects]
 }
 
-const shouldRestart = (restart: RestartType, { reason }: Pick<Exit, "reason">): boolean =>
+const shouldRestart = (restart: ActorRestartPolicy, { reason }: Pick<ActorExit, "reason">): boolean =>
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
 /** Returns the children that restart when child `id` has exited, including itself. */
-function listAffected({ policy: { strategy }, children }: Supervisor, id: string): readonly string[] {
+function listAffected({ policy: { strategy }, children }: SupervisorState, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]
   return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
@@ -97,7 +97,7 @@ function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: num
 function computeBackoffMs(
   backoff: SupervisionPolicy["backoff"],
   failures: number,
-  random: Pick<Random, "u32">,
+  random: Pick<RandomNumberSource, "u32">,
 ): number {
   const baseMs = Math.min(backoff.maxMs, backoff.minMs * 2 ** failures)
   const deviation = (random.u32() / 2 ** 32) * 2 - 1

@@ -1,14 +1,23 @@
 import { randomFillSync } from "node:crypto"
 import { connectTcp, listenTcp } from "./real-tcp.ts"
 import { openUdp } from "./real-udp.ts"
-import type { Cancel, DatagramSocketApi, Environment, Network, PacketSocketApi, Random } from "./environment.ts"
+import type {
+  CancelFunction,
+  DatagramSocketApi,
+  ActorEnvironment,
+  SocketApi,
+  PacketSocketApi,
+  RandomNumberSource,
+} from "./environment.ts"
 import { err } from "../common/result.ts"
 
 /** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
-export type EnvironmentOverrides = Partial<Omit<Environment, "network">> & { readonly network?: Partial<Network> }
+export type EnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & {
+  readonly network?: Partial<SocketApi>
+}
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environment {
+export function createRealEnvironment(parts: EnvironmentOverrides = {}): ActorEnvironment {
   return {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: { after: startTimer },
@@ -24,7 +33,7 @@ export function createRealEnvironment(parts: EnvironmentOverrides = {}): Environ
 /** The maximum delay of Node's timers. A longer one would fire immediately. */
 const maxTimerMs = 2 ** 31 - 1
 
-function startTimer(delayMs: number, run: () => void): Cancel {
+function startTimer(delayMs: number, run: () => void): CancelFunction {
   let handle: NodeJS.Timeout
   const arm = (leftMs: number) => {
     const stepMs = Math.min(leftMs, maxTimerMs)
@@ -34,13 +43,13 @@ function startTimer(delayMs: number, run: () => void): Cancel {
   return () => clearTimeout(handle)
 }
 
-function scheduleImmediate(run: () => void): Cancel {
+function scheduleImmediate(run: () => void): CancelFunction {
   const handle = setImmediate(run)
   return () => clearImmediate(handle)
 }
 
 /** Returns secure random numbers. They are fetched in blocks, because each call to the system is slow. */
-function createSecureRandom(): Random {
+function createSecureRandom(): RandomNumberSource {
   const block = new Uint32Array(256)
   let left = 0
   return {

@@ -3,30 +3,30 @@ import { networkInterfaces } from "node:os"
 import { toEndpoint, toNetworkError, validateEndpoint } from "./real-udp.ts"
 import type {
   Endpoint,
-  ListenHandlers,
-  Network,
+  TcpListenerHandlers,
+  SocketApi,
   NetworkError,
   TcpConnection,
   TcpHandlers,
   TcpListenOptions,
   TcpListener,
-  TcpTarget,
+  TcpConnectOptions,
 } from "./environment.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
 /** An unconnected socket with all options and the source address applied. */
-export interface PreparedTcp {
+export interface UnconnectedTcpSocket {
   readonly socket: net.Socket
   /** The address to connect to. Default: the target's address. */
   readonly host?: string
   /** Returns the likely cause of a connection timeout, if one is known. */
   readonly explain?: () => string | undefined
 }
-export type TcpSocketFactory = (to: TcpTarget) => Result<PreparedTcp, NetworkError>
+export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpSocket, NetworkError>
 
 /** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
 export const createTcpConnector =
-  (prepare: TcpSocketFactory): Network["connectTcp"] =>
+  (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
   (to, on) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
     const prepared = validationError === undefined ? prepare(to) : err(validationError)
@@ -38,7 +38,7 @@ export const createTcpConnector =
   }
 
 /** Connects with Node's own sockets. Any option except the source address fails with ENOTSUP. */
-export const connectTcp: Network["connectTcp"] = (to, on) => {
+export const connectTcp: SocketApi["connectTcp"] = (to, on) => {
   const socket = new net.Socket({ allowHalfOpen: true })
   const source = to.sourceAddress === undefined ? {} : { localAddress: to.sourceAddress }
   return startConnection({ socket }, to, on, () => {
@@ -61,8 +61,8 @@ function fail({ message, code }: NetworkError): never {
 }
 
 function startConnection(
-  { socket, explain }: PreparedTcp,
-  to: TcpTarget,
+  { socket, explain }: UnconnectedTcpSocket,
+  to: TcpConnectOptions,
   on: TcpHandlers,
   connect: () => void,
   remote: Endpoint = { address: to.address, port: to.port },
@@ -88,17 +88,17 @@ function startConnection(
 }
 
 /** A listening TCP server, with functions that set socket options which Node does not support. */
-export interface PreparedListener {
+export interface ConfiguredTcpServer {
   readonly server: net.Server
   readonly port: number
   readonly setKey: NonNullable<TcpListener["setKey"]>
-  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<PreparedListener["setKey"]>
+  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<ConfiguredTcpServer["setKey"]>
 }
-type PrepareListener = (at: TcpListenOptions) => Promise<Result<PreparedListener, NetworkError>>
+type PrepareListener = (at: TcpListenOptions) => Promise<Result<ConfiguredTcpServer, NetworkError>>
 
 /** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
 export const createTcpListenFunction =
-  (prepare: PrepareListener): Network["listenTcp"] =>
+  (prepare: PrepareListener): SocketApi["listenTcp"] =>
   async (at, on) => {
     const validationError = validateEndpoint(at)
     if (validationError !== undefined) return err(validationError)
@@ -112,7 +112,7 @@ export const createTcpListenFunction =
 
 function acceptConnection(
   socket: net.Socket,
-  on: ListenHandlers,
+  on: TcpListenerHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): void {
   const remote = toEndpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
@@ -136,7 +136,7 @@ const addMinimumTtl = (
 ): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
 
 /** Listens with Node's own sockets. Any socket option fails with ENOTSUP. */
-export const listenTcp: Network["listenTcp"] = (at, on) =>
+export const listenTcp: SocketApi["listenTcp"] = (at, on) =>
   new Promise((resolve) => {
     const validationError = validateEndpoint(at) ?? rejectOptions(at.onlyIpv6, at.device, at.ttl)
     if (validationError !== undefined) return resolve(err(validationError))

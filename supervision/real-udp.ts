@@ -1,10 +1,10 @@
 import dgram from "node:dgram"
 import { isIPv4, isIPv6 } from "node:net"
-import type { Endpoint, Network, NetworkError, BoundUdpSocket } from "./environment.ts"
+import type { Endpoint, SocketApi, NetworkError, BoundUdpSocket } from "./environment.ts"
 import { err, ok } from "../common/result.ts"
 
 /** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */
-export const openUdp: Network["openUdp"] = (at, on) =>
+export const openUdp: SocketApi["openUdp"] = (at, on) =>
   new Promise((resolve) => {
     const validationError = validateEndpoint(at)
     if (validationError !== undefined) return resolve(err(validationError))

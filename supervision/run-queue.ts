@@ -1,7 +1,7 @@
 import { Fifo } from "./fifo.ts"
-import type { Environment } from "./environment.ts"
+import type { ActorEnvironment } from "./environment.ts"
 
-export interface Runnable {
+export interface RunnableTask {
   run(): void
 }
 
@@ -12,11 +12,11 @@ const checkEvery = 4
 const slowMs = 0.1
 
 /** Schedules all actors of a thread in time slices, so that a flood of messages does not delay timers and sockets. */
-export class RunQueue {
-  readonly #environment: Environment
-  readonly #ready = new Fifo<Runnable>()
+export class ActorRunQueue {
+  readonly #environment: ActorEnvironment
+  readonly #ready = new Fifo<RunnableTask>()
   /** Queued tasks that start or stop actors. They run before messages, so that a shutdown is fast even under load. */
-  readonly #lifecycle = new Fifo<Runnable>()
+  readonly #lifecycle = new Fifo<RunnableTask>()
   #afterSlice: (() => void)[] = []
   #isArmed = false
   #sliceEndsMs = 0
@@ -24,11 +24,11 @@ export class RunQueue {
   #checkedMs = 0
   #untilCheck = 1
 
-  constructor(environment: Environment) {
+  constructor(environment: ActorEnvironment) {
     this.#environment = environment
   }
 
-  push(actor: Runnable): void {
+  push(actor: RunnableTask): void {
     this.#add(actor, this.#ready)
   }
 
@@ -36,7 +36,7 @@ export class RunQueue {
     this.#add({ run }, this.#lifecycle)
   }
 
-  #add(runnable: Runnable, lane: Fifo<Runnable>): void {
+  #add(runnable: RunnableTask, lane: Fifo<RunnableTask>): void {
     if (this.#environment.shouldInterleave === true) {
       this.#environment.immediate(() => {
         runnable.run()

@@ -1,18 +1,18 @@
 import type { Ref } from "nact"
-import type { ChildSpec, Exit, Log, AskResult } from "./actor.ts"
-import type { SystemCounters, ActorTreeNode } from "./introspection.ts"
+import type { ChildActorSpec, ActorExit, Log, ActorRequestResult } from "./actor.ts"
+import type { ActorSystemCounters, ActorTreeNode } from "./introspection.ts"
 import type { DeadLetterReason } from "./counters.ts"
 import { type DeadLetter, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel, Environment } from "./environment.ts"
+import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 
 export type { DeadLetterReason } from "./counters.ts"
 export type { DeadLetter } from "./kernel.ts"
 
-export interface SystemOptions {
+export interface ActorSystemOptions {
   /** A descriptive name of the actor system. It is not part of actor paths. */
   readonly name: string
-  readonly environment: Environment
+  readonly environment: ActorEnvironment
   readonly log: Log
   /** Called for each undeliverable message. Must not throw. */
   readonly deadLetter?: (letter: DeadLetter) => void
@@ -21,34 +21,38 @@ export interface SystemOptions {
 }
 
 /** A running actor system, as seen by code outside of actors. */
-export interface System {
+export interface ActorSystem {
   /**
    * Starts a top-level actor at `/<id>`.
    * @throws {Error} if the ID is in use.
    */
-  spawn<C, S, M>(child: ChildSpec<C, S, M>): ActorRef<M>
+  spawn<C, S, M>(child: ChildActorSpec<C, S, M>): ActorRef<M>
   send<M>(to: ActorRef<M>, message: M): void
-  ask<M, R>(to: ActorRef<M>, createRequest: (replyTo: ActorRef<R>) => M, timeoutMs: number): Promise<AskResult<R>>
+  ask<M, R>(
+    to: ActorRef<M>,
+    createRequest: (replyTo: ActorRef<R>) => M,
+    timeoutMs: number,
+  ): Promise<ActorRequestResult<R>>
   /** Returns the actor tree of all threads. An unresponsive thread appears as `unreachable`. */
   snapshot(): Promise<ActorTreeNode>
   /** Converts an actor reference to the format that the nact library's `dispatch`, `query`, `stop` and `spawn` accept. */
   nactRef<M>(to: ActorRef<M>): Ref<M>
   /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>
-  counters(): SystemCounters
+  counters(): ActorSystemCounters
   deadLetters(): Readonly<Partial<Record<DeadLetterReason, number>>>
   /** Stops all actors in reverse start order. Resolves when no actor, timer or thread is left. */
   stop(): Promise<void>
   /** Resolves with `normal` after `stop`, or with `crash` if a top-level actor exceeded its restart limit. */
-  readonly exited: Promise<Exit>
+  readonly exited: Promise<ActorExit>
 }
 
 /** Starts an empty actor system in the current thread. */
-export function startSystem(options: SystemOptions): System {
+export function startActorSystem(options: ActorSystemOptions): ActorSystem {
   const { environment, log, deadLetter, crashed } = options
   const kernel = new ActorRuntime({ thread: "main", environment, log, deadLetter, crashed, base: "", uidBase: 0 })
-  const asks = new Set<Cancel>()
-  const exited = new Promise<Exit>((resolve) => kernel.onEnd(resolve))
+  const asks = new Set<CancelFunction>()
+  const exited = new Promise<ActorExit>((resolve) => kernel.onEnd(resolve))
   void exited.then(() => {
     for (const abandon of asks) abandon()
   })

@@ -1,13 +1,13 @@
 import { Worker } from "node:worker_threads"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { Exit, RestartType, ThreadSpec } from "./actor.ts"
-import { ActorCell, isPromise, type ResolvedChildSpec } from "./cell.ts"
-import { describeThrown } from "./describe.ts"
+import type { ActorExit, ActorRestartPolicy, ThreadActorSpec } from "./actor.ts"
+import { ActorInstance, isPromise, type ResolvedChildActorSpec } from "./cell.ts"
+import { formatThrownError } from "./describe.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
-import type { Cancel } from "./environment.ts"
+import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
+import type { CancelFunction } from "./environment.ts"
 
 /** The data that a new worker thread receives from its parent, as Node's `workerData`. */
 export interface ThreadStartData {
@@ -24,15 +24,15 @@ export interface WorkerThreadSpec {
   readonly url: string
   /** The actor's configuration, or a promise of it. */
   readonly config: unknown
-  readonly restart: RestartType
+  readonly restart: ActorRestartPolicy
   readonly shutdownMs: number
-  readonly liveness: NonNullable<ThreadSpec<never>["liveness"]>
-  readonly started: ResolvedChildSpec["started"]
+  readonly liveness: NonNullable<ThreadActorSpec<never>["liveness"]>
+  readonly started: ResolvedChildActorSpec["started"]
 }
 
 /** The default check for a hung worker. A thread that does not answer for four to six seconds is replaced. */
 export const defaultThreadLivenessCheck = { everyMs: 2_000, silentMs: 6_000 }
-/** The timeout for a new worker to call `serveThread`. */
+/** The timeout for a new worker to call `runActorInThisThread`. */
 const loadMs = 30_000
 /** The timeout for `terminate`. A worker in a system call does not exit immediately. */
 const terminateMs = 5_000
@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
+export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildActorSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return omitUndefined({
     id,
@@ -65,10 +65,10 @@ export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildSpec {
 }
 
 /** A proxy in the parent thread that forwards messages to the worker. */
-class ThreadCell extends ActorCell {
+class ThreadCell extends ActorInstance {
   readonly #host: ThreadHost
 
-  constructor(kernel: ActorRuntime, parent: ActorCell, spec: ResolvedChildSpec, host: ThreadHost) {
+  constructor(kernel: ActorRuntime, parent: ActorInstance, spec: ResolvedChildActorSpec, host: ThreadHost) {
     super(kernel, parent, spec, `${parent.location}/${spec.id}`)
     this.#host = host
   }
@@ -105,25 +105,25 @@ class ThreadCell extends ActorCell {
 
 /** Manages one worker thread from its creation to its exit. */
 class ThreadHost {
-  link: ThreadPort | undefined
+  link: ThreadChannelEndpoint | undefined
   readonly #kernel: ActorRuntime
   readonly #thread: WorkerThreadSpec
   #worker: Worker | undefined
   /** Cancels a start that has not created its worker yet. */
   #cancelStart: ((reason: Error) => void) | undefined
   #cell: ThreadCell | undefined
-  #resolveStart: ((outcome: Exit | undefined) => void) | undefined
+  #resolveStart: ((outcome: ActorExit | undefined) => void) | undefined
   #onStopped: (() => void) | undefined
-  #exit: Exit | undefined
-  /** True once the worker has called `serveThread`. */
+  #exit: ActorExit | undefined
+  /** True once the worker has called `runActorInThisThread`. */
   #isLoaded = false
   /** The reason for the worker's termination or crash. */
   #reason: string | undefined
-  #ended: Exit | undefined
+  #ended: ActorExit | undefined
   #silentMs = 0
   #silentLimitMs = loadMs
-  #cancelTimer: Cancel | undefined
-  #cancelTerminateTimeout: Cancel | undefined
+  #cancelTimer: CancelFunction | undefined
+  #cancelTerminateTimeout: CancelFunction | undefined
 
   constructor(kernel: ActorRuntime, thread: WorkerThreadSpec) {
     this.#kernel = kernel
@@ -151,7 +151,7 @@ class ThreadHost {
     // warning.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
-    const link = new ThreadPort({
+    const link = new ThreadChannelEndpoint({
       kernel: this.#kernel,
       post: (batch) => worker.postMessage(batch, []),
       control: (message) => this.#onControl(message),
@@ -160,19 +160,19 @@ class ThreadHost {
     this.link = link
     this.#kernel.threads.set(cell.location, link)
     cell.mailbox.drain((message) => link.send(cell.ref(), message, false))
-    worker.on("message", (batch: readonly ThreadEnvelope[]) => {
+    worker.on("message", (batch: readonly InterThreadMessage[]) => {
       this.#silentMs = 0
       link.receiveBatch(batch)
     })
     worker.on("messageerror", (error) =>
-      this.terminate(`cannot deserialize a message from the worker thread: ${describeThrown(error)}`),
+      this.terminate(`cannot deserialize a message from the worker thread: ${formatThrownError(error)}`),
     )
     worker.on("error", (error) => {
-      this.#reason ??= describeThrown(error)
+      this.#reason ??= formatThrownError(error)
     })
     worker.on("exit", (code) => this.#finish(`thread exited with code ${code}`))
     this.#ping()
-    const failed = await new Promise<Exit | undefined>((resolve) => {
+    const failed = await new Promise<ActorExit | undefined>((resolve) => {
       this.#resolveStart = resolve
     })
     if (failed !== undefined) throw new Error(failed.error ?? "thread ended while starting")
@@ -243,7 +243,7 @@ class ThreadHost {
     })
   }
 
-  #onControl(message: ThreadControl): void {
+  #onControl(message: ThreadControlMessage): void {
     switch (message.kind) {
       case "hello":
         this.#isLoaded = true
@@ -266,7 +266,7 @@ class ThreadHost {
     }
   }
 
-  #count({ counted }: Extract<ThreadControl, { counted: unknown }>): void {
+  #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
     // Subtract the worker's top-level actor, because the parent thread already counts its proxy.
     const actors = Math.max(0, counted.counters.actors - 1)
@@ -296,7 +296,7 @@ class ThreadHost {
     this.#cancelTimer?.()
     this.#cancelTerminateTimeout?.()
     const error = this.#ended === undefined ? (this.#reason ?? fallback) : this.#ended.error
-    const exit: Exit = omitUndefined({
+    const exit: ActorExit = omitUndefined({
       path: cell.location,
       uid: cell.uid,
       reason: this.#ended?.reason ?? "crash",

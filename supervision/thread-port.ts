@@ -1,9 +1,9 @@
-import type { Exit } from "./actor.ts"
+import type { ActorExit } from "./actor.ts"
 import type { ThreadCounters } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
-import type { ActorRuntime, ThreadLink } from "./kernel.ts"
+import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
-import type { Cancel } from "./environment.ts"
+import type { CancelFunction } from "./environment.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
@@ -13,7 +13,7 @@ const reserve = 256
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
 
 /** One item of a batch between threads. Only actor messages are subject to flow control. */
-export type ThreadEnvelope =
+export type InterThreadMessage =
   | {
       readonly kind: "message"
       readonly to: ActorRef<never>
@@ -23,39 +23,39 @@ export type ThreadEnvelope =
   | { readonly kind: "credit"; readonly count: number }
   | { readonly kind: "watch"; readonly id: number; readonly target: ActorRef<never>; readonly isEarly: boolean }
   | { readonly kind: "unwatch"; readonly id: number }
-  | { readonly kind: "exit"; readonly id: number; readonly exit: Exit }
+  | { readonly kind: "exit"; readonly id: number; readonly exit: ActorExit }
   | { readonly kind: "request"; readonly id: number; readonly request: Request }
   | { readonly kind: "reply"; readonly id: number; readonly value: unknown }
-  | ThreadControl
+  | ThreadControlMessage
 /** Lifecycle messages between a worker and its parent thread. */
-export type ThreadControl =
+export type ThreadControlMessage =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
   | { readonly kind: "pong"; readonly counted: ThreadCounters }
   | { readonly kind: "stop" }
-  | { readonly kind: "ended"; readonly exit: Exit; readonly counted: ThreadCounters }
+  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ThreadCounters }
 
-export interface ThreadPortOptions {
+export interface ThreadChannelOptions {
   readonly kernel: ActorRuntime
-  post(batch: readonly ThreadEnvelope[]): void
-  control(message: ThreadControl): void
+  post(batch: readonly InterThreadMessage[]): void
+  control(message: ThreadControlMessage): void
   snapshot(): Promise<ActorTreeNode>
 }
 
 /** One end of the channel between a worker and its parent thread. The messages of one time slice are sent as one batch. */
-export class ThreadPort implements ThreadLink {
-  readonly #options: ThreadPortOptions
-  readonly #watches = new Map<number, (exit: Exit) => void>()
-  readonly #watchedByPeer = new Map<number, Cancel>()
+export class ThreadChannelEndpoint implements InterThreadChannel {
+  readonly #options: ThreadChannelOptions
+  readonly #watches = new Map<number, (exit: ActorExit) => void>()
+  readonly #watchedByPeer = new Map<number, CancelFunction>()
   readonly #requests = new Map<number, (value: unknown) => void>()
-  #out: ThreadEnvelope[] = []
+  #out: InterThreadMessage[] = []
   #credit = window
   #unacknowledged = 0
   #id = 0
-  #exit: Exit | undefined
+  #exit: ActorExit | undefined
 
-  constructor(options: ThreadPortOptions) {
+  constructor(options: ThreadChannelOptions) {
     this.#options = options
   }
 
@@ -67,7 +67,7 @@ export class ThreadPort implements ThreadLink {
     this.#enqueue({ kind: "message", to, message, isUrgent })
   }
 
-  watch(target: ActorRef<never>, onExit: (exit: Exit) => void, isEarly: boolean): Cancel {
+  watch(target: ActorRef<never>, onExit: (exit: ActorExit) => void, isEarly: boolean): CancelFunction {
     if (this.#exit !== undefined) {
       onExit({ path: target.path, uid: target.uid, reason: "gone" })
       return () => {}
@@ -89,7 +89,7 @@ export class ThreadPort implements ThreadLink {
     return (await this.#request({ kind: "snapshot" })) as ActorTreeNode | undefined
   }
 
-  receiveBatch(batch: readonly ThreadEnvelope[]): void {
+  receiveBatch(batch: readonly InterThreadMessage[]): void {
     for (const envelope of batch) this.#receive(envelope)
     if (this.#unacknowledged < window / 4) return
     this.#enqueue({ kind: "credit", count: this.#unacknowledged })
@@ -97,12 +97,12 @@ export class ThreadPort implements ThreadLink {
   }
 
   /** Sends a lifecycle message to the other thread at once instead of batching it, so that replies to pings are not delayed. */
-  control(message: ThreadControl): void {
+  control(message: ThreadControlMessage): void {
     if (this.#exit === undefined) this.#options.post([message])
   }
 
   /** Closes the channel after the thread has exited, and fails all pending messages, watches and requests. */
-  close(exit: Exit): void {
+  close(exit: ActorExit): void {
     if (this.#exit !== undefined) return
     this.#exit = exit
     for (const envelope of this.#out) {
@@ -129,7 +129,7 @@ export class ThreadPort implements ThreadLink {
     }
   }
 
-  #postSingle(envelope: ThreadEnvelope): void {
+  #postSingle(envelope: InterThreadMessage): void {
     try {
       this.#options.post([envelope])
     } catch (error) {
@@ -143,7 +143,7 @@ export class ThreadPort implements ThreadLink {
     }
   }
 
-  #receive(envelope: ThreadEnvelope): void {
+  #receive(envelope: InterThreadMessage): void {
     const { kernel } = this.#options
     switch (envelope.kind) {
       case "message":
@@ -210,7 +210,7 @@ export class ThreadPort implements ThreadLink {
     })
   }
 
-  #enqueue(envelope: ThreadEnvelope): void {
+  #enqueue(envelope: InterThreadMessage): void {
     if (this.#exit !== undefined) return
     if (this.#out.length === 0) this.#options.kernel.queue.afterSlice(() => this.flush())
     this.#out.push(envelope)

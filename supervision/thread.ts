@@ -1,15 +1,15 @@
 import { isMainThread, parentPort, workerData } from "node:worker_threads"
 import type { Actor, Log } from "./actor.ts"
-import { ActorCell, type ResolvedChildSpec } from "./cell.ts"
+import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
 import { ChildSupervisor } from "./family.ts"
 import { ActorRuntime } from "./kernel.ts"
 import type { ThreadStartData } from "./thread-host.ts"
-import { type ThreadControl, ThreadPort, type ThreadEnvelope } from "./thread-port.ts"
-import type { Environment } from "./environment.ts"
+import { type ThreadControlMessage, ThreadChannelEndpoint, type InterThreadMessage } from "./thread-port.ts"
+import type { ActorEnvironment } from "./environment.ts"
 
-export interface ThreadOptions<Config> {
+export interface WorkerThreadOptions<Config> {
   /** Creates the thread's environment from the config that was passed to `spawnThread`. */
-  environment(config: Config): Environment
+  environment(config: Config): ActorEnvironment
   log(thread: string, config: Config): Log
 }
 
@@ -20,9 +20,9 @@ export interface ThreadOptions<Config> {
  * It does not use Node's timers, because the thread may block in a system call.
  * @throws {Error} if it is called in the main thread.
  */
-export function serveThread<Config, State, Message>(
+export function runActorInThisThread<Config, State, Message>(
   actor: Actor<NoInfer<Config>, State, Message>,
-  options: ThreadOptions<Config>,
+  options: WorkerThreadOptions<Config>,
 ): void {
   const port = parentPort
   if (isMainThread || port === null) throw new Error("serveThread must be called in a module that spawnThread starts")
@@ -36,25 +36,25 @@ export function serveThread<Config, State, Message>(
     base: path.slice(0, -thread.length - 1),
     uidBase,
   })
-  const spec: ResolvedChildSpec = {
+  const spec: ResolvedChildActorSpec = {
     id: thread,
     actor,
     config,
     restart: "temporary",
     shutdownMs,
-    create: (kernel, parent, spec) => kernel.register(new ActorCell(kernel, parent, spec, path, uid)),
+    create: (kernel, parent, spec) => kernel.register(new ActorInstance(kernel, parent, spec, path, uid)),
   }
-  const link = new ThreadPort({
+  const link = new ThreadChannelEndpoint({
     kernel,
     post: (batch) => port.postMessage(batch),
     snapshot: () => root.snapshotTree(0, undefined),
-    control(message: ThreadControl) {
+    control(message: ThreadControlMessage) {
       if (message.kind === "ping") link.control({ kind: "pong", counted: kernel.sumCounters() })
       else if (message.kind === "stop") root.end("normal")
     },
   })
   kernel.uplink = { link, rootPath: path }
-  port.on("message", (batch: readonly ThreadEnvelope[]) => link.receiveBatch(batch))
+  port.on("message", (batch: readonly InterThreadMessage[]) => link.receiveBatch(batch))
   link.control({ kind: "hello" })
   const family = new ChildSupervisor(kernel.guardian)
   kernel.guardian.family = family

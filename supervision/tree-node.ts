@@ -1,11 +1,11 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ActorCell, ResolvedChildSpec } from "./cell.ts"
+import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import { defaultMailboxLimits } from "./mailbox.ts"
 
 /** Returns a snapshot of an actor and its descendants. */
 export async function snapshotActor(
-  cell: ActorCell,
+  cell: ActorInstance,
   restarts: number,
   lastError: string | undefined,
 ): Promise<ActorTreeNode> {
@@ -40,8 +40,8 @@ const statusByPhase = {
 
 /** Returns the snapshot of a child that has exited and waits for its restart. */
 function snapshotRestartingChild(
-  parent: ActorCell,
-  spec: ResolvedChildSpec,
+  parent: ActorInstance,
+  spec: ResolvedChildActorSpec,
   restarts: number,
   lastError: string | undefined,
 ): ActorTreeNode {

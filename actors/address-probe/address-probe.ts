@@ -1,22 +1,22 @@
 import {
   type AddressProbeResult,
-  decodeProbeRequest,
-  decodeProbeResult,
-  encodeProbeResult,
-  probeConfigMap,
+  decodeAddressProbeRequest,
+  decodeAddressProbeResult,
+  encodeAddressProbeResult,
+  addressProbeConfigMapName,
 } from "../../config/address-probes.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
-import { hasProbeAnnotation } from "../../config/pools.ts"
-import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
+import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
+import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DetectConflictRequest } from "./conflict-detector.ts"
+import type { DetectAddressConflictRequest } from "./conflict-detector.ts"
 
 export interface AddressProbeConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "watch">
   readonly store: ConfigMapStore
-  readonly detector: ThreadEntry<DetectConflictRequest>
+  readonly detector: ThreadEntryPoint<DetectAddressConflictRequest>
 }
 
 type Message =
@@ -29,7 +29,7 @@ interface AddressProbeState {
   readonly configurationWatch: { stop(): void }
   active?:
     | {
-        readonly detector: ActorRef<DetectConflictRequest>
+        readonly detector: ActorRef<DetectAddressConflictRequest>
         readonly watch: { stop(): Promise<void> }
         isReady: boolean
       }
@@ -57,7 +57,7 @@ export const addressProbeActor: Actor<AddressProbeConfig, AddressProbeState, Mes
       { configuration: true },
       {
         configuration: ({ pools }) =>
-          context.send(context.self, { kind: "configuration", isEnabled: pools.some(hasProbeAnnotation) }),
+          context.send(context.self, { kind: "configuration", isEnabled: pools.some(isProbeBeforeAssignEnabled) }),
         synced: () => undefined,
       },
     )
@@ -102,20 +102,22 @@ function setEnabled(state: AddressProbeState, isEnabled: boolean, context: Conte
 async function handleRequest(state: AddressProbeState, context: Context<Message>): Promise<void> {
   const { config, active, data } = state
   const { nodeName, store } = config
-  const request = decodeProbeRequest(data)
+  const request = decodeAddressProbeRequest(data)
   if (state.isBusy || !active?.isReady || !request?.nodes.includes(nodeName)) return
-  if (request.id === state.lastRequestId || decodeProbeResult(data, request, nodeName) !== undefined) return
+  if (request.id === state.lastRequestId || decodeAddressProbeResult(data, request, nodeName) !== undefined) return
   state.lastRequestId = request.id
   state.isBusy = true
-  const result = await context.ask<DetectConflictRequest, AddressProbeResult>(
+  const result = await context.ask<DetectAddressConflictRequest, AddressProbeResult>(
     active.detector,
     (replyTo) => ({ kind: "detect", address: request.address, replyTo }),
     detectTimeoutMs,
   )
-  const written = await store.patch(encodeProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }))
+  const written = await store.patch(
+    encodeAddressProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
+  )
   if (!written.ok)
     context.log.warn("cannot report the result of an address probe", {
-      configMap: probeConfigMap,
+      configMap: addressProbeConfigMapName,
       error: written.error,
     })
   context.send(context.self, { kind: "probe-finished" })

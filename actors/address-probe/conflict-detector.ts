@@ -1,22 +1,22 @@
 import type { AddressProbeResult } from "../../config/address-probes.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compileInterfacePattern, decideInterfaceUse } from "../layer2/selection.ts"
+import { compileInterfacePattern, decideInterfaceProtocols } from "../layer2/selection.ts"
 
 /** The configuration of the thread that probes addresses. */
-export interface ConflictDetectorConfig {
+export interface AddressConflictDetectorConfig {
   /** A regular expression in Go's syntax for the names of interfaces that are not probed. */
   readonly excludeInterfaces?: string
 }
 
 /** Requests a check whether a host on this node's segments uses `address`. The reply takes at most about a second. */
-export interface DetectConflictRequest {
+export interface DetectAddressConflictRequest {
   readonly kind: "detect"
   readonly address: Ip
   readonly replyTo: ActorRef<AddressProbeResult>
@@ -27,7 +27,11 @@ const intervalMs = 340
 const maxInterfaces = 3
 
 /** Detects address conflicts as in RFC 5227 §2.1.1 and RFC 4862 §5.4, with fewer probes and shorter waits. */
-export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetectorConfig, DetectConflictRequest> = {
+export const addressConflictDetectorActor: Actor<
+  AddressConflictDetectorConfig,
+  AddressConflictDetectorConfig,
+  DetectAddressConflictRequest
+> = {
   kind: "conflict-detector",
   start: (config) => config,
   async receive(config, { address, replyTo }, context) {
@@ -38,15 +42,15 @@ export const conflictDetectorActor: Actor<ConflictDetectorConfig, ConflictDetect
 
 async function detect(
   address: Ip,
-  config: ConflictDetectorConfig,
-  environment: Environment,
+  config: AddressConflictDetectorConfig,
+  environment: ActorEnvironment,
 ): Promise<AddressProbeResult> {
   const exclude = compileInterfacePattern("excludeInterfaces", config.excludeInterfaces)
   const interfaces = environment.packets.interfaces()
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
   const protocol = getIpFamily(address) === "ipv4" ? "arp" : "ndp"
   const usable = interfaces.value.filter(
-    (link) => !link.loopback && decideInterfaceUse(link, exclude.value).decision[protocol],
+    (link) => !link.loopback && decideInterfaceProtocols(link, exclude.value).decision[protocol],
   )
   // Check this node's own addresses first, because a host does not answer its own ARP or NDP probes.
   const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))
@@ -72,7 +76,7 @@ async function probe(
   link: NetworkInterface,
   address: Ip,
   isRetry: boolean,
-  { packets, timers }: Environment,
+  { packets, timers }: ActorEnvironment,
 ): Promise<AddressProbeResult> {
   const isIpv4 = getIpFamily(address) === "ipv4"
   let result: AddressProbeResult = { kind: "free" }
@@ -80,7 +84,7 @@ async function probe(
     { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbour-advertisement" },
     {
       frame(bytes) {
-        const claim = isIpv4 ? decodeArpClaim(bytes) : decodeAdvertisementClaim(bytes)
+        const claim = isIpv4 ? decodeArpIpMacBinding(bytes) : decodeNdpIpMacBinding(bytes)
         if (claim.ok && claim.value.ip === address) result = { kind: "conflict", mac: formatMac(claim.value.mac) }
       },
       error: () => undefined,

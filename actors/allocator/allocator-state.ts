@@ -14,12 +14,12 @@ import type {
   StatusWriterMessage,
   AllocatorContext,
 } from "./messages.ts"
-import type { PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
 import type { ConfigMapStore } from "../../config/config-map-store.ts"
-import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
-import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { ConflictProbeCoordinator } from "./probe-coordinator.ts"
-import type { RetentionPersister } from "./retention-sync.ts"
+import type { RetainedAddressPersister } from "./retention-sync.ts"
 
 /** The allocator's settings, and the actors that it sends to. */
 export interface AllocatorConfig {
@@ -44,7 +44,7 @@ export interface PoolActorEntry {
   readonly ref: ActorRef<PoolMessage>
   /** The running instance of the pool actor. Undefined until its first start. */
   incarnation: ActorRef<PoolMessage> | undefined
-  counters: PoolCounters | undefined
+  counters: PoolAddressCounts | undefined
 }
 
 /** The allocator's record of a Service and its actor. `last` is the result of its latest reconcile. */
@@ -94,13 +94,13 @@ export interface AllocatorState {
   /** The Services whose existing addresses must still be registered with the pools, in order. */
   adopting: Set<ServiceKey>
   /** The queue of Services that wait for an allocation decision. */
-  readonly converging: ReconcileQueue
-  readonly reservations: Reservations
+  readonly converging: ServiceReconcileQueue
+  readonly reservations: AddressReservationTracker
   /**
    * Saves the addresses that are reserved for their former Services in a ConfigMap. Undefined until the initial list is
    * complete, and if address retention is off.
    */
-  retentionSync: RetentionPersister | undefined
+  retentionSync: RetainedAddressPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
   /**
    * The Services that wait because their previous address is in a pool that does not exist yet. The set exists only for a few
@@ -129,7 +129,7 @@ export interface AllocatorState {
 
 export function createAllocatorState(config: AllocatorConfig, context: AllocatorContext): AllocatorState {
   const { clock } = context.environment
-  const reservations = new Reservations(config.retention?.durationMs ?? 0)
+  const reservations = new AddressReservationTracker(config.retention?.durationMs ?? 0)
   return {
     config,
     reservations,
@@ -148,7 +148,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     reported: undefined,
     phase: "adopting",
     adopting: new Set(),
-    converging: new ReconcileQueue(reservations.retention),
+    converging: new ServiceReconcileQueue(reservations.retention),
     crashed: new Map(),
     stalled: new Set(),
     running: undefined,
@@ -165,7 +165,9 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
  * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
  * key. If two Services conflict over an address, the earlier one keeps it.
  */
-export const sortForAdoption = (services: Iterable<readonly [ServiceKey, AdoptionCandidate]>): ServiceKey[] =>
+export const sortServicesForAddressAdoption = (
+  services: Iterable<readonly [ServiceKey, AdoptionCandidate]>,
+): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
     key,
     count: last?.assignment?.addresses.length ?? getIngressIps(facts).length,

@@ -6,17 +6,17 @@ import { addressAssignedConditionType } from "../../decisions/allocation/conditi
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
 import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
-import { poolAnnotation } from "../../decisions/allocation/request.ts"
+import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
-  startResync,
+  startAllocatorResync,
   onAddressReleased,
   onServiceActorStarted,
-  reconcileNext,
-  onReconciled,
-  exemptFromProbe,
+  reconcileNextService,
+  onServiceReconciled,
+  exemptFromConflictProbe,
 } from "./reconcile.ts"
-import { RetentionPersister } from "./retention-sync.ts"
+import { RetainedAddressPersister } from "./retention-sync.ts"
 import { findAddressesInServices } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
@@ -37,7 +37,7 @@ export const allocatorActor: Actor<AllocatorConfig, AllocatorState, Message> = {
   start: createAllocatorState,
   receive(state, message, context) {
     handleMessage(state, message, context)
-    reconcileNext(state, context)
+    reconcileNextService(state, context)
     state.retentionSync?.schedule(state.isReady)
     state.probes?.advance()
     return state
@@ -86,7 +86,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       pool.incarnation = message.incarnation
       state.arePoolsUp = areAllPoolsUp(state)
       // After a restart, register the pool's addresses again. On a first start, the configuration change has already done that.
-      return isRestart ? startResync(state, new Set([message.pool])) : undefined
+      return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
       const pool = state.pools.get(message.pool)
@@ -103,7 +103,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "service-up":
       return onServiceActorStarted(state, message.key)
     case "reconciled":
-      onReconciled(state, message, context)
+      onServiceReconciled(state, message, context)
       return removeIfFinished(state, message.key, context)
     case "retry":
       for (const key of state.stalled) enqueueService(state, key)
@@ -138,8 +138,9 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
     .values()
     .some(({ facts }) => facts.conditions?.[addressAssignedConditionType] !== undefined)
   state.retentionSync =
-    config.retention && new RetentionPersister(reservations.retention, config.retention.store, hasRunBefore, context)
-  startResync(state, "everything")
+    config.retention &&
+    new RetainedAddressPersister(reservations.retention, config.retention.store, hasRunBefore, context)
+  startAllocatorResync(state, "everything")
 }
 
 function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
@@ -205,7 +206,7 @@ function onServiceUpdated(
 export const needsReconcile = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
   type === "LoadBalancer" ||
   ingress.length > 0 ||
-  annotations[poolAnnotation] !== undefined ||
+  annotations[allocatedFromPoolAnnotation] !== undefined ||
   conditions?.[addressAssignedConditionType] !== undefined
 
 /**
@@ -237,7 +238,7 @@ function removeService(state: AllocatorState, key: ServiceKey, context: Allocato
   state.reservations.retention.release(key, context.environment.clock.wallMs())
   state.probes?.setWaiting(key, undefined)
   state.probes?.takeTimeout(key)
-  exemptFromProbe(state, entry)
+  exemptFromConflictProbe(state, entry)
   const { assignment, isCertain = !entry.hasStarted } = entry.last ?? {}
   for (const [name, { ref }] of state.pools)
     if (!isCertain || assignment?.byPool.has(name)) context.send(ref, { kind: "release", key })

@@ -1,5 +1,5 @@
 import type { AllocatorState } from "./allocator-state.ts"
-import type { PoolResponse, PoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import type { PoolAllocationResponse, PoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
 /*
@@ -31,7 +31,10 @@ export function invalidateExhaustedPools(state: State, pool?: string): void {
 }
 
 /** Returns a "pool exhausted" response if the pool is known to be full, or undefined if the pool must be asked. */
-export function findCachedRefusal(exhausted: ReadonlySet<string>, request: PoolRequest): PoolResponse | undefined {
+export function findCachedPoolRefusal(
+  exhausted: ReadonlySet<string>,
+  request: PoolAllocationRequest,
+): PoolAllocationResponse | undefined {
   if (request.kind !== "take" || request.terms.sharing !== "" || !exhausted.has(request.pool)) return undefined
   return { ok: false, error: { kind: "pool-exhausted", pool: request.pool, wanted: request.families, free: [] } }
 }

@@ -1,4 +1,4 @@
-import type { ConfigurationCondition, PoolStatus, ServiceEvent } from "../../config/cluster-api.ts"
+import type { ConfigurationCondition, PoolStatus, KubernetesServiceEvent } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -6,11 +6,19 @@ import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { PoolReservations } from "../../decisions/allocation/address-candidate.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ApiMessage } from "../api.ts"
-import type { PoolResponse, PoolRequest, ServiceAssignment } from "../../decisions/allocation/allocation-table.ts"
-import type { PendingWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
+import type { KubernetesWatchMessage } from "../api.ts"
+import type {
+  PoolAllocationResponse,
+  PoolAllocationRequest,
+  MultiPoolAddressAssignment,
+} from "../../decisions/allocation/allocation-table.ts"
+import type { PendingStatusWrite, DesiredServiceStatus } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict, AllocationOutcome } from "../../decisions/allocation/outcome.ts"
-import type { Assignment, PoolCounters, SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
+import type {
+  AddressAssignment,
+  PoolAddressCounts,
+  AddressSharingConstraints,
+} from "../../decisions/allocation/pool-allocator.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -34,16 +42,16 @@ export type PoolMessage =
   /** Registers addresses that a Service already has. The pool accepts this message even before `serve`. */
   | {
       readonly kind: "adopt"
-      readonly terms: SharingConstraints
+      readonly terms: AddressSharingConstraints
       readonly addresses: readonly Ip[]
       readonly replyTo: ActorRef<PoolReply>
     }
-  | { readonly kind: "request"; readonly request: PoolRequest; readonly replyTo: ActorRef<PoolReply> }
+  | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
 /** A pool actor's reply to `adopt` and `request`. */
 export type PoolReply =
-  | { readonly kind: "response"; readonly response: PoolResponse }
+  | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
   | { readonly kind: "not-serving" }
 
@@ -72,7 +80,7 @@ export interface PoolActorDirectory {
 export interface ServiceReconcileResult {
   /** `retry` means that no decision was made because a pool actor was unavailable. */
   readonly kind: "done" | "retry"
-  readonly assignment: ServiceAssignment | undefined
+  readonly assignment: MultiPoolAddressAssignment | undefined
   /** True if no pool holds an address for this Service other than those in `assignment`. */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
@@ -86,8 +94,12 @@ export type StatusWriterMessage =
   | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
   /** Drops a Service's pending status write, because the watch has delivered that status or a later one. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
-  | { readonly kind: "pending-write"; readonly key: ServiceKey; readonly replyTo: ActorRef<PendingWrite | undefined> }
-  | { readonly kind: "event"; readonly event: ServiceEvent }
+  | {
+      readonly kind: "pending-write"
+      readonly key: ServiceKey
+      readonly replyTo: ActorRef<PendingStatusWrite | undefined>
+    }
+  | { readonly kind: "event"; readonly event: KubernetesServiceEvent }
   | { readonly kind: "pool-status"; readonly status: PoolStatus }
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
@@ -101,14 +113,18 @@ export interface StatusWriterMetrics {
 
 /** Public messages to the allocator: watch events and queries. */
 export type AllocatorMessage =
-  | ApiMessage
+  | KubernetesWatchMessage
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<AllocatorMetrics> }
-  | { readonly kind: "explain"; readonly key: ServiceKey; readonly replyTo: ActorRef<LatestAllocation | undefined> }
+  | {
+      readonly kind: "explain"
+      readonly key: ServiceKey
+      readonly replyTo: ActorRef<LatestServiceAllocation | undefined>
+    }
 
 /** Messages from the allocator's children and timers. */
 export type AllocatorInternalMessage =
   | { readonly kind: "pool-up"; readonly pool: string; readonly incarnation: ActorRef<PoolMessage> }
-  | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolCounters }
+  | { readonly kind: "pool-counters"; readonly pool: string; readonly counters: PoolAddressCounts }
   | { readonly kind: "service-up"; readonly key: ServiceKey }
   | {
       readonly kind: "reconciled"
@@ -134,7 +150,7 @@ export interface AllocatorMetrics {
     readonly pool: string
     readonly total: bigint
     readonly inUse: bigint
-    readonly counters: PoolCounters
+    readonly counters: PoolAddressCounts
     /** Number of Services with an address from this pool. */
     readonly services: number
   }[]
@@ -165,8 +181,8 @@ export interface AllocatorMetrics {
 }
 
 /** The latest allocation decision for a Service. Its reasons omit the pools that were skipped. */
-export interface LatestAllocation {
+export interface LatestServiceAllocation {
   readonly service: ServiceFacts
-  readonly assignment: Assignment | undefined
+  readonly assignment: AddressAssignment | undefined
   readonly verdict: AllocationVerdict | undefined
 }

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
-import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
+import { compileConfiguration, selectResourcesForAllocation } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
-import { startResync } from "./reconcile.ts"
+import { startAllocatorResync } from "./reconcile.ts"
 import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
-import { hasProbeAnnotation } from "../../config/pools.ts"
+import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
 
 /**
  * How long a Service waits for the missing pool of its previous address after another pool was created. Restoring a backup
@@ -23,9 +23,9 @@ export function applyPoolConfiguration(
   context: AllocatorContext,
 ): void {
   state.reservations.setKnownUses("configuration", findAddressesInConfiguration(facts))
-  if (facts.pools.some(hasProbeAnnotation)) state.probes?.configure(facts)
+  if (facts.pools.some(isProbeBeforeAssignEnabled)) state.probes?.configure(facts)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
-  const compiled = compileConfiguration(selectAllocationFacts(facts), { namespace: state.config.namespace })
+  const compiled = compileConfiguration(selectResourcesForAllocation(facts), { namespace: state.config.namespace })
   if (!compiled.ok) {
     const { error: errors } = compiled
     state.errors = errors
@@ -54,7 +54,7 @@ export function applyPoolConfiguration(
   }
   state.snapshot = pools
   context.log.info("config reloaded", { event: "config reloaded", op: "setConfig", pools: [...pools.keys()] })
-  startResync(state, updatePoolActors(state, pools, context))
+  startAllocatorResync(state, updatePoolActors(state, pools, context))
 }
 
 /** Writes the ConfigurationState condition if it changed. Also records each activated configuration for `troupe history`. */

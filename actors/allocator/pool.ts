@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from "node:util"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { handlePoolRequest } from "../../decisions/allocation/allocation-table.ts"
+import { handlePoolAllocationRequest } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocatorInternalMessage, PoolMessage } from "./messages.ts"
-import { PoolAllocator, type PoolCounters } from "../../decisions/allocation/pool-allocator.ts"
+import { PoolAllocator, type PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
 
 export interface PoolActorConfig {
   readonly pool: Pool
@@ -20,7 +20,7 @@ interface PoolState {
    */
   readonly isServing: boolean
   /** The address usage counters that were last sent to the allocator. */
-  readonly lastSent: PoolCounters
+  readonly lastSent: PoolAddressCounts
 }
 
 /** Owns the addresses of one IPAddressPool. */
@@ -51,7 +51,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
           context.send(message.replyTo, { kind: "not-serving" })
           return state
         }
-        const response = handlePoolRequest(state.addresses, message.request)
+        const response = handlePoolAllocationRequest(state.addresses, message.request)
         context.send(message.replyTo, { kind: "response", response })
         return sendCountersIfChanged(state, context)
       }

@@ -1,16 +1,16 @@
 import { setOrDelete } from "../../common/collections.ts"
 import {
   type AddressProbeRequest,
-  decodeProbeResult,
-  encodeProbeRequest,
-  probeConfigMap,
+  decodeAddressProbeResult,
+  encodeAddressProbeRequest,
+  addressProbeConfigMapName,
 } from "../../config/address-probes.ts"
-import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
+import { compileConfiguration, selectResourcesForAllocation } from "../../config/compile.ts"
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
-import type { ProbeStatus } from "../../decisions/allocation/address-candidate.ts"
+import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
 import { findPool } from "../../decisions/allocation/pool-index.ts"
-import type { Reservations } from "../../decisions/allocation/reservations.ts"
+import type { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
 
@@ -40,11 +40,11 @@ export interface FinishedConflictProbe {
 export class ConflictProbeCoordinator {
   readonly counts = { free: 0, conflict: 0, timeout: 0 }
   readonly #store: ConfigMapStore
-  readonly #reservations: Reservations
+  readonly #reservations: AddressReservationTracker
   readonly #context: AllocatorContext
   readonly #waiting = new Map<ServiceKey, Ip>()
   readonly #timedOut = new Set<ServiceKey>()
-  readonly #results = new Map<Ip, { readonly status: ProbeStatus; readonly untilMs: number }>()
+  readonly #results = new Map<Ip, { readonly status: AddressConflictProbeResult; readonly untilMs: number }>()
   /**
    * The time at which each node last failed to give a conclusive probe result, on the monotonic clock. Other nodes are asked
    * first.
@@ -57,7 +57,7 @@ export class ConflictProbeCoordinator {
   #hasChanges = false
   #writing: Promise<void> | undefined
 
-  constructor(store: ConfigMapStore, reservations: Reservations, context: AllocatorContext) {
+  constructor(store: ConfigMapStore, reservations: AddressReservationTracker, context: AllocatorContext) {
     this.#store = store
     this.#reservations = reservations
     this.#context = context
@@ -111,10 +111,10 @@ export class ConflictProbeCoordinator {
     this.#hasChanges = false
     const conflicts = new Map<Ip, string>()
     for (const [ip, { status }] of this.#results) if (status.kind === "conflict") conflicts.set(ip, status.mac)
-    this.#writing = this.#store.apply(encodeProbeRequest(this.#request, conflicts)).then((result) => {
+    this.#writing = this.#store.apply(encodeAddressProbeRequest(this.#request, conflicts)).then((result) => {
       if (!result.ok)
         context.log.warn("cannot write the ConfigMap that asks speakers to probe for address conflicts", {
-          configMap: probeConfigMap,
+          configMap: addressProbeConfigMapName,
           error: result.error,
         })
       this.#writing = undefined
@@ -130,7 +130,7 @@ export class ConflictProbeCoordinator {
     if (data !== "timeout") this.#data = data
     const request = this.#request
     if (request === undefined) return undefined
-    const results = request.nodes.flatMap((node) => decodeProbeResult(this.#data, request, node) ?? [])
+    const results = request.nodes.flatMap((node) => decodeAddressProbeResult(this.#data, request, node) ?? [])
     const conflict = results.find((result) => result.kind === "conflict")
     if (conflict !== undefined) return { ...this.#finish(request, conflict), mac: conflict.mac }
     if (results.some(({ kind }) => kind === "free")) return this.#finish(request, { kind: "free" })
@@ -159,7 +159,7 @@ export class ConflictProbeCoordinator {
    * Ends a probe. If `status` is undefined, no speaker could run it. All waiting Services then proceed without a probe, so that
    * they do not time out one after another.
    */
-  #finish({ address }: AddressProbeRequest, status: ProbeStatus | undefined): FinishedConflictProbe {
+  #finish({ address }: AddressProbeRequest, status: AddressConflictProbeResult | undefined): FinishedConflictProbe {
     this.#request = undefined
     this.#context.timers.cancel("probe")
     this.counts[status?.kind ?? "timeout"]++
@@ -172,7 +172,7 @@ export class ConflictProbeCoordinator {
     return { address, services }
   }
 
-  #setResult(address: Ip, status: ProbeStatus | undefined): void {
+  #setResult(address: Ip, status: AddressConflictProbeResult | undefined): void {
     this.#hasChanges ||= status?.kind === "conflict" || this.#results.get(address)?.status.kind === "conflict"
     this.#results.delete(address)
     this.#reservations.setProbeStatus(address, status)
@@ -190,7 +190,10 @@ export class ConflictProbeCoordinator {
   #selectNodes(address: Ip): readonly string[] {
     const facts = this.#configuration
     if (facts === undefined) return []
-    const compiled = compileConfiguration({ ...selectAllocationFacts(facts), l2Advertisements: facts.l2Advertisements })
+    const compiled = compileConfiguration({
+      ...selectResourcesForAllocation(facts),
+      l2Advertisements: facts.l2Advertisements,
+    })
     const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const getLastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1

@@ -1,6 +1,11 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { WorkResult } from "../../common/work-meter.ts"
-import { type AllocatorState, enqueueService, sortForAdoption, type ServiceActorEntry } from "./allocator-state.ts"
+import type { ReconcileOutcomeLabel } from "../../common/work-meter.ts"
+import {
+  type AllocatorState,
+  enqueueService,
+  sortServicesForAddressAdoption,
+  type ServiceActorEntry,
+} from "./allocator-state.ts"
 import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
 import type {
   AllocatorInternalMessage,
@@ -10,7 +15,7 @@ import type {
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
-import { findPendingProbe } from "../../decisions/allocation/reasons.ts"
+import { findAddressAwaitingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
 /*
@@ -25,12 +30,12 @@ const retryMs = 100
  * Queues the Services that the `changed` pools may affect. Each is first queued to register its existing addresses with the
  * pools, and then for a new allocation decision.
  */
-export function startResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
+export function startAllocatorResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
     if (changed === "everything" || state.adopting.has(key) || state.running?.key === key) return true
     return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changed)
   })
-  const keys = sortForAdoption(affected)
+  const keys = sortServicesForAddressAdoption(affected)
   invalidateExhaustedPools(state)
   state.phase = "adopting"
   state.adopting = new Set(keys)
@@ -54,7 +59,7 @@ function isSettled(last: ServiceReconcileResult | undefined, changed: ReadonlySe
 }
 
 /** Starts the next queued reconcile, unless one is running or the allocator is not initialized. */
-export function reconcileNext(state: AllocatorState, context: AllocatorContext): void {
+export function reconcileNextService(state: AllocatorState, context: AllocatorContext): void {
   const { running, isSynced, snapshot, pools, arePoolsUp } = state
   const isInitialized = isSynced && snapshot !== undefined && arePoolsUp && state.retentionSync?.isLoaded !== false
   if (running !== undefined || !isInitialized) return
@@ -101,7 +106,7 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
  * Marks a Service's current addresses as free of conflicts. If the Service releases them, they can be reassigned without a
  * probe.
  */
-export function exemptFromProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
+export function exemptFromConflictProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
@@ -111,7 +116,7 @@ function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, contex
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)
-  exemptFromProbe(state, entry)
+  exemptFromConflictProbe(state, entry)
   sendReservations(state, context)
   const hints = reservations.getHints(facts)
   return probes ? { ...hints, probing: probes.takeTimeout(facts.key) ? "timed-out" : "required" } : hints
@@ -128,7 +133,7 @@ function startReconcile(
   const entry = state.services.get(key)
   if (entry === undefined) {
     state.deciding.drop(key)
-    return reconcileNext(state, context)
+    return reconcileNextService(state, context)
   }
   const hints = mode === "converge" ? prepareDecision(state, entry, context) : {}
   state.running = { key, mode, mayHaveChanged: false }
@@ -149,7 +154,7 @@ function startReconcile(
 }
 
 /** Records the result of a reconcile, and requeues the Service if necessary. */
-export function onReconciled(
+export function onServiceReconciled(
   state: AllocatorState,
   { key, outcome, hasTimedOut }: Extract<AllocatorInternalMessage, { kind: "reconciled" }>,
   context: AllocatorContext,
@@ -192,7 +197,7 @@ function recordVerdict(
   const addresses = decision.ingress.flatMap((ip) => parseIp(ip) ?? [])
   const nowMs = context.environment.clock.wallMs()
   state.reservations.retention.update(entry.facts, addresses, state.directory.definitions, nowMs)
-  const pendingProbe = findPendingProbe(reasons)
+  const pendingProbe = findAddressAwaitingProbe(reasons)
   state.probes?.setWaiting(entry.facts.key, pendingProbe)
   if (pendingProbe !== undefined) return
   if (entry.isDirty && decision.state === "waiting") state.updateErrors++
@@ -219,7 +224,7 @@ export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): v
 }
 
 /** Maps a reconcile result to the `result` label of controller-runtime's metrics. */
-function toWorkResult(outcome: ServiceReconcileResult | undefined): WorkResult {
+function toWorkResult(outcome: ServiceReconcileResult | undefined): ReconcileOutcomeLabel {
   if (outcome === undefined) return "error"
   return outcome.kind === "retry" ? "requeue_after" : "success"
 }

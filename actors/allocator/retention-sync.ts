@@ -1,7 +1,11 @@
 import { formatDuration } from "../../common/duration.ts"
-import { formatAddressRecords, parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
+import {
+  formatAddressRetentionRecords,
+  parseAddressRetentionRecords,
+  addressRetentionConfigMapName,
+} from "../../config/address-records.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
-import type { RetentionTable } from "../../decisions/allocation/retention-table.ts"
+import type { AddressRetentionTable } from "../../decisions/allocation/retention-table.ts"
 import type { AllocatorContext } from "./messages.ts"
 
 /**
@@ -14,19 +18,19 @@ const bytesPerMs = 30
 const idleMs = 30_000
 /** The number of failed ConfigMap reads after which allocation starts without knowing the retained addresses. */
 const maxInitialReads = 3
-const fields = { op: "addressRetention", configMap: retentionConfigMap }
+const fields = { op: "addressRetention", configMap: addressRetentionConfigMapName }
 
 /**
  * Saves retained addresses (those reserved for their former Services) in a ConfigMap, and loads them from it. Writes are
  * batched and conditional on the resource version. Changes by other writers are merged. Allocation continues if a request
  * fails.
  */
-export class RetentionPersister {
+export class RetainedAddressPersister {
   /** True once the retained addresses have been read from the ConfigMap, or reading has failed repeatedly. */
   isLoaded = false
   /** Number of failed requests, and of times that the ConfigMap was found missing or damaged. */
   errors = 0
-  readonly #table: RetentionTable
+  readonly #table: AddressRetentionTable
   readonly #store: ConfigMapStore
   readonly #context: AllocatorContext
   readonly #watch: { stop(): Promise<void> }
@@ -48,7 +52,7 @@ export class RetentionPersister {
    * Starts to read the ConfigMap. `isExpected` is true if Troupe has run in this cluster before, so that a missing
    * ConfigMap means lost data.
    */
-  constructor(table: RetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
+  constructor(table: AddressRetentionTable, store: ConfigMapStore, isExpected: boolean, context: AllocatorContext) {
     this.#table = table
     this.#store = store
     this.#isExpected = isExpected
@@ -114,10 +118,12 @@ export class RetentionPersister {
 
   #merge(stored: StoredConfigMap | undefined, nowMs: number): void {
     const text = stored?.data["assignments"]
-    const { records, invalidLines } = parseAddressRecords(text ?? "")
+    const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
     // If the ConfigMap is damaged, treat its missing records as lost and not as deleted, so that the merge keeps them.
-    const base = [...parseAddressRecords(this.#storedText).records].filter(([key]) => isIntact || records.has(key))
+    const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
+      ([key]) => isIntact || records.has(key),
+    )
     this.#table.merge(new Map(base), records, nowMs)
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
@@ -137,7 +143,7 @@ export class RetentionPersister {
     table.prune(this.#context.environment.clock.wallMs())
     const { revision, retentionMs } = table
     if (!this.#canWrite || revision === this.#savedRevision) return
-    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRecords(table.records) }
+    const data = { retention: formatDuration(retentionMs), assignments: formatAddressRetentionRecords(table.records) }
     const { retention, assignments } = this.#stored?.data ?? { retention: "0s", assignments: "" }
     if (retention !== data.retention || assignments !== data.assignments) {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)

@@ -7,19 +7,19 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { AllocationInputs, PoolRequestRecord, HistoryCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
-  type PoolResponse,
-  applyGrant,
-  type ServiceAssignment,
+  type PoolAllocationResponse,
+  applyPoolGrant,
+  type MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
 import { reconcileAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
-import { findCachedRefusal } from "./exhausted.ts"
-import { getStackFamily } from "../../decisions/allocation/families.ts"
+import { findCachedPoolRefusal } from "./exhausted.ts"
+import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
-  type PendingWrite,
+  type PendingStatusWrite,
   getIngressIps,
   isWritePending,
-  predatesWrite,
+  isVersionBeforePendingWrite,
   buildDesiredStatus,
   applyPendingWrite,
 } from "../../decisions/allocation/pending-write.ts"
@@ -33,9 +33,9 @@ import type {
   StatusWriterMessage,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { Assignment } from "../../decisions/allocation/pool-allocator.ts"
-import { getSharingConstraints } from "../../decisions/allocation/request.ts"
-import { findPools } from "../../decisions/allocation/assign.ts"
+import type { AddressAssignment } from "../../decisions/allocation/pool-allocator.ts"
+import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
+import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 
 /**
  * The timeout of a request to a pool or to the status writer. Both reply from memory, so a timeout indicates a failure.
@@ -52,7 +52,7 @@ export interface ServiceAllocationConfig {
 
 interface ServiceState extends ServiceAllocationConfig {
   /** The addresses that the pools have granted. */
-  readonly assignment: ServiceAssignment | undefined
+  readonly assignment: MultiPoolAddressAssignment | undefined
   /**
    * True if `assignment` is known to be complete. After a restart or an unanswered request, any pool may hold an
    * address for this Service.
@@ -91,9 +91,9 @@ async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
   context: Self,
-): Promise<PendingWrite | undefined> {
+): Promise<PendingStatusWrite | undefined> {
   const { key, writer } = state
-  const reply = await context.ask<StatusWriterMessage, PendingWrite | undefined>(
+  const reply = await context.ask<StatusWriterMessage, PendingStatusWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
@@ -109,7 +109,7 @@ async function fetchPendingWrite(
 
 interface ObservedService {
   readonly facts: ServiceFacts
-  readonly pendingWrite: PendingWrite | undefined
+  readonly pendingWrite: PendingStatusWrite | undefined
   /** The Service as it will be after the pending write. */
   readonly effective: ServiceFacts
 }
@@ -138,8 +138,8 @@ async function adopt(
   { pools }: ServiceReconcileRequest,
   context: Self,
 ): Promise<Reconciled> {
-  const wanted = state.assignment ?? readAssignment(observed.effective)
-  const byPool = wanted && findPools(observed.effective, pools.definitions, wanted.addresses)
+  const wanted = state.assignment ?? readAddressAssignment(observed.effective)
+  const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
     // The Service has no addresses that it can keep. It gets new ones after all existing addresses are registered with the pools.
     const isCertain = state.isCertain && state.assignment === undefined
@@ -165,10 +165,10 @@ async function adopt(
 }
 
 /** Reads the assignment from a Service's status. Returns undefined if there is no valid one. */
-export function readAssignment(service: ServiceFacts): Assignment | undefined {
+export function readAddressAssignment(service: ServiceFacts): AddressAssignment | undefined {
   const ingress = getIngressIps(service)
-  if (service.type !== "LoadBalancer" || !getStackFamily(ingress).ok) return undefined
-  return { terms: getSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
+  if (service.type !== "LoadBalancer" || !getIpFamilyOrDualStack(ingress).ok) return undefined
+  return { terms: getAddressSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
 /** Decides a Service's addresses, sends the necessary requests to the pool actors, and applies the result. */
@@ -210,7 +210,7 @@ const findCachedResponse = (
   { exhausted }: PoolActorDirectory,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
-    ? findCachedRefusal(exhausted, request)
+    ? findCachedPoolRefusal(exhausted, request)
     : undefined
 
 /** Returns true if a reconcile may have released an address. If the earlier assignment was uncertain, a release is assumed. */
@@ -223,7 +223,7 @@ async function sendRequest(
   request: AllocationRequest,
   pools: PoolActorDirectory,
   context: Self,
-): Promise<{ readonly state: ServiceState; readonly response: PoolResponse } | undefined> {
+): Promise<{ readonly state: ServiceState; readonly response: PoolAllocationResponse } | undefined> {
   if (request.kind === "release")
     return { state: replaceAssignment(state, undefined, pools, context), response: { ok: true, value: [] } }
   const reply = await context.ask<PoolMessage, PoolReply>(
@@ -234,14 +234,14 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-serving") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  const assignment = applyGrant(state.assignment, request, response.value)
+  const assignment = applyPoolGrant(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
 /** Replaces the Service's assignment, and releases its addresses in the pools that the new assignment does not use. */
 function replaceAssignment(
   state: ServiceState,
-  next: ServiceAssignment | undefined,
+  next: MultiPoolAddressAssignment | undefined,
   pools: PoolActorDirectory,
   context: Self,
 ): ServiceState {
@@ -294,7 +294,7 @@ function applyVerdict(
       context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
     }
   }
-  const desired = buildDesiredStatus(facts, effective, decision, predatesWrite(pendingWrite, facts))
+  const desired = buildDesiredStatus(facts, effective, decision, isVersionBeforePendingWrite(pendingWrite, facts))
   if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
   return desired !== undefined

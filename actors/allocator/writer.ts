@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ClusterApi, WriteOutcome } from "../../config/cluster-api.ts"
+import type { ClusterApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import {
   getIngressIps,
-  type PendingWrite,
+  type PendingStatusWrite,
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
 import type { StatusWriterMessage } from "./messages.ts"
@@ -22,11 +22,11 @@ export interface StatusWriterConfig {
 
 type Message =
   | StatusWriterMessage
-  | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: WriteOutcome }
+  | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: ServiceStatusWriteResult }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
 /** The state of one Service's status write. */
-interface Entry extends PendingWrite {
+interface Entry extends PendingStatusWrite {
   /**
    * The resource version that the write uses as its precondition. It comes from the watch or, if newer, from this actor's last
    * write.
@@ -150,7 +150,7 @@ function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServic
 }
 
 /** Returns the newest status that is to be written for a Service, even if it still waits for an earlier write to complete. */
-function getLatestPendingWrite(entry: Entry | undefined): PendingWrite | undefined {
+function getLatestPendingWrite(entry: Entry | undefined): PendingStatusWrite | undefined {
   if (entry?.next === undefined) return entry
   const { service, desired } = entry.next
   if (service.uid !== entry.uid) return createEntry(service, desired)
@@ -194,11 +194,16 @@ async function write(api: ClusterApi, key: ServiceKey, entry: Entry, context: Co
   const { uid, resourceVersion, desired } = entry
   const outcome = await api
     .writeServiceStatus({ key, uid, resourceVersion, ...desired })
-    .catch((error: unknown): WriteOutcome => ({ kind: "failed", message: String(error) }))
+    .catch((error: unknown): ServiceStatusWriteResult => ({ kind: "failed", message: String(error) }))
   context.send(context.self, { kind: "outcome", key, outcome })
 }
 
-function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOutcome, context: Context<Message>): void {
+function onWriteCompleted(
+  state: WriterState,
+  key: ServiceKey,
+  outcome: ServiceStatusWriteResult,
+  context: Context<Message>,
+): void {
   const entry = state.entries.get(key)
   if (entry === undefined) return
   const { next } = entry
@@ -235,7 +240,7 @@ function onWriteCompleted(state: WriterState, key: ServiceKey, outcome: WriteOut
 }
 
 /** Returns true if the status was written or the Service no longer exists. */
-const isSuccess = ({ kind }: WriteOutcome) => kind === "written" || kind === "gone"
+const isSuccess = ({ kind }: ServiceStatusWriteResult) => kind === "written" || kind === "gone"
 
 /** Returns a delay with a jitter of ±20%. */
 const addJitter = (ms: number, context: Context<Message>) =>

@@ -1,56 +1,56 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { versionCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { stateVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { ApiMessage } from "../api.ts"
+import type { KubernetesWatchMessage } from "../api.ts"
 import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
-import { collectServiceDetails } from "./service-details.ts"
+import { collectServiceDiagnosisDetails } from "./service-details.ts"
 import { logConfigurationVerdict, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
-import { listServicesToDecide, recordDrainDecision, recordHandOverEnd } from "./drain.ts"
+import { listServicesToDecideForDrain, markServiceDecidedForDrain, recordAddressHandOverEnd } from "./drain.ts"
 import {
-  decideAllServices,
-  onServiceDecided,
-  decideOneService,
+  queueAllAnnouncementDecisions,
+  onAnnouncementDecided,
+  queueAnnouncementDecision,
   evaluateQueuedServices,
   refreshClusterView,
   onServiceChanged,
-  onServiceStarted,
+  onAnnouncedServiceActorStarted,
 } from "./evaluate.ts"
-import { collectAnnouncements, storeEndpoints, withNode, pruneDeletedObjects } from "./facts.ts"
-import { describeJoinBlocker } from "./joining.ts"
-import { recordOwnershipChange, withLayer2Report } from "./layer2-table.ts"
+import { collectAnnouncements, storeEndpoints, withNodeFacts, pruneDeletedObjects } from "./facts.ts"
+import { describeGossipJoinBlocker } from "./joining.ts"
+import { recordAddressOwnershipChange, withLayer2Report } from "./layer2-table.ts"
 import {
-  receiveMembers,
+  receiveGossipMembers,
   type GossipMembership,
-  acceptMembers,
-  withContestedAddresses,
-  withMembership,
+  acceptGossipMembers,
+  planGossipSyncOnAddressConflict,
+  withGossipMembership,
 } from "./members.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { takeoverClaimDelayMs } from "./sticky-claims.ts"
+import { addressTakeoverClaimDelayMs } from "./sticky-claims.ts"
 import {
-  updateStickyClaims,
-  flushPublications,
-  scheduleFlush,
+  updateStickyElectionClaims,
+  publishAnnouncements,
+  scheduleAnnouncementPublishing,
   publishDrainState,
-  publishNodeMeta,
+  publishGossipMetadata,
   subscribeToLayer2,
-  publishNetworkState,
-  reportServices,
+  publishLayer2NetworkState,
+  publishServicesToReportsActor,
   resendDesiredState,
-  getPublishInputs,
+  getAnnouncerPublishInputs,
   resendLayer2Table,
-  publishToWitness,
-  onThreadStarted,
-  publishTopics,
+  publishToSplitBrainWitness,
+  onSpeakerThreadStarted,
+  announcerStateTopics,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { withWitnessYields, logWitnessYields } from "./witness.ts"
+import { withSplitBrainYields, logSplitBrainYields } from "./witness.ts"
 import { selectStableEndpoints } from "./stabilizing-endpoints.ts"
 
 /**
@@ -81,7 +81,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     }
     subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", stateVersionCheckIntervalMs, { kind: "check-versions" })
     return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
@@ -98,16 +98,16 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
   if (hasChanged) {
     refreshClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getPublishInputs(before), getPublishInputs(state))) {
+    if (!isSame(getAnnouncerPublishInputs(before), getAnnouncerPublishInputs(state))) {
       state.pending.isDirty = true
       // If the cluster view changed, Services are decided again first, and publishing is scheduled after that.
-      if (state.view === before.view) scheduleFlush(state, context)
+      if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
     }
   }
   if (state.drain.waitingFor?.size === 0) publishDrainState(state, context)
   else if (!hasChanged) return
-  publishNodeMeta(state, context)
-  publishNetworkState(state, context)
+  publishGossipMetadata(state, context)
+  publishLayer2NetworkState(state, context)
 }
 
 const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
@@ -136,7 +136,7 @@ function onEndpoints(
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
   storeEndpoints(facts, key, counted)
-  decideOneService(state, key, context)
+  queueAnnouncementDecision(state, key, context)
 }
 
 function handle(state: AnnouncerState, message: AnnouncerMessage, context: Context<AnnouncerMessage>): void {
@@ -155,7 +155,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     }
     case "node":
       facts.updates++
-      state.facts = withNode(facts, message.name, message.node)
+      state.facts = withNodeFacts(facts, message.name, message.node)
       return
     case "configuration":
       facts.updates++
@@ -177,10 +177,10 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "members": {
       const { membership, speakerAddresses } = state.members
-      return onMembership(state, receiveMembers(membership, message.members, speakerAddresses), context)
+      return onMembership(state, receiveGossipMembers(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, acceptMembers(state.members.membership), context)
+      return onMembership(state, acceptGossipMembers(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -194,17 +194,17 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return yieldToWitness(state, context)
     case "reports-due":
       state.pending.reportDeadlineMs = undefined
-      return reportServices(state, context)
+      return publishServicesToReportsActor(state, context)
     case "claims-due":
-      return updateStickyClaims(state, context)
+      return updateStickyElectionClaims(state, context)
     case "thread-started":
-      return onThreadStarted(state, message.thread, context)
+      return onSpeakerThreadStarted(state, message.thread, context)
     case "peers-started":
       return resendDesiredState(state, "routes", "fullUpdate", context)
     case "resync":
       return resendDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of publishTopics) resendDesiredState(state, topic, "versionCheck", context)
+      for (const topic of announcerStateTopics) resendDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
@@ -219,18 +219,18 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (state.layer2.isWaiting) resendLayer2Table(state, context)
       return
     case "service-started":
-      if (onServiceStarted(state, message.key, context)) scheduleFlush(state, context)
+      if (onAnnouncedServiceActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
       // Publish now only if no decision was requested. Otherwise the replies schedule the publishing.
-      if (!evaluateQueuedServices(state, context)) scheduleFlush(state, context)
+      if (!evaluateQueuedServices(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
-      onServiceDecided(state, message, context)
-      recordDrainDecision(drain, message)
-      return scheduleFlush(state, context)
+      onAnnouncementDecided(state, message, context)
+      markServiceDecidedForDrain(drain, message)
+      return scheduleAnnouncementPublishing(state, context)
     case "flush":
-      flushPublications(state, context)
+      publishAnnouncements(state, context)
       if (state.configuration.refusedFor !== undefined) configure(state, context)
       return
     case "drain":
@@ -242,7 +242,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       state.drain = {
         ...drain,
         isDrained: message.isDrained,
-        waitingFor: listServicesToDecide(facts.records, canDecide(state)),
+        waitingFor: listServicesToDecideForDrain(facts.records, canDecide(state)),
       }
       return
     case "drain-status": {
@@ -251,12 +251,14 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     }
     case "leave": {
       const { replyTo } = message
-      const waitingFor = drain.isLeaving ? drain.waitingFor : listServicesToDecide(facts.records, canDecide(state))
+      const waitingFor = drain.isLeaving
+        ? drain.waitingFor
+        : listServicesToDecideForDrain(facts.records, canDecide(state))
       state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
     case "get-service-details":
-      return context.send(message.replyTo, collectServiceDetails(facts, state.members.byName, message.key))
+      return context.send(message.replyTo, collectServiceDiagnosisDetails(facts, state.members.byName, message.key))
     case "status":
       return context.send(message.replyTo, buildSpeakerStatus(state, message.bgp, message.query))
     case "metrics":
@@ -269,7 +271,7 @@ const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced &
 /** Handles the end of the API server's initial list. Removes cached objects that the list did not contain. */
 function onSynced(
   state: AnnouncerState,
-  listed: ApiMessage & { kind: "synced" },
+  listed: KubernetesWatchMessage & { kind: "synced" },
   context: Context<AnnouncerMessage>,
 ): void {
   for (const key of state.facts.records.keys())
@@ -278,7 +280,7 @@ function onSynced(
   // If speaker Pods are not watched, no list of them has arrived. Use an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
-  decideAllServices(state, context)
+  queueAllAnnouncementDecisions(state, context)
 }
 
 /** Activates the newest configuration, unless it is invalid or would leave an announced Service without a pool. */
@@ -308,7 +310,7 @@ function onSpeakerPods(
   state.members = { ...state.members, speakerAddresses: addresses }
   const { membership } = state.members
   if (membership.received !== undefined)
-    onMembership(state, receiveMembers(membership, membership.received, addresses), context)
+    onMembership(state, receiveGossipMembers(membership, membership.received, addresses), context)
 }
 
 /**
@@ -337,7 +339,7 @@ function logJoinBlocker(
   lastLogged: string | undefined,
   { log, timers }: Context<AnnouncerMessage>,
 ): void {
-  const missing = describeJoinBlocker(state)
+  const missing = describeGossipJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
     log.warn(`this speaker has not joined all other speakers yet; waiting for ${missing}`, { op: "memberDiscovery" })
@@ -354,7 +356,7 @@ function scheduleAcceptMembers({ members }: AnnouncerState, context: Context<Ann
 
 function onMembership(state: AnnouncerState, membership: GossipMembership, context: Context<AnnouncerMessage>): void {
   const { members, facts, config } = state
-  state.members = withMembership(members, membership, facts.nodes, config.nodeName)
+  state.members = withGossipMembership(members, membership, facts.nodes, config.nodeName)
   if (membership.isSettled) context.timers.cancel("settle")
   else if (members.membership.received === undefined) scheduleAcceptMembers(state, context)
   yieldToWitness(state, context)
@@ -366,7 +368,7 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   if (config.witness === undefined || witness.report === undefined) return
   const nowMs = environment.clock.monotonicMs()
   const yieldInput = { self: config.nodeName, onSplit: config.witness.onSplit, members: members.byName }
-  const { next, dueMs } = withWitnessYields(witness, yieldInput, nowMs)
+  const { next, dueMs } = withSplitBrainYields(witness, yieldInput, nowMs)
   state.witness = next
   for (const text of next.yielded.symmetricDifference(witness.yielded)) {
     const ip = parseIp(text)
@@ -374,14 +376,14 @@ function yieldToWitness(state: AnnouncerState, { environment, timers, log }: Con
   }
   if (dueMs === Number.POSITIVE_INFINITY) timers.cancel("witness")
   else timers.set("witness", dueMs - nowMs, { kind: "witness-due" })
-  logWitnessYields(witness, next, log)
+  logSplitBrainYields(witness, next, log)
 }
 
 function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Context<AnnouncerMessage>): void {
   const known = state.layer2.report
   state.layer2 = withLayer2Report(state.layer2, report, context.environment.clock.monotonicMs())
-  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyClaims(state, context)
-  publishToWitness(state, context)
+  if (!isDeepStrictEqual(known?.liveness, report.liveness)) updateStickyElectionClaims(state, context)
+  publishToSplitBrainWitness(state, context)
 }
 
 function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Context<AnnouncerMessage>): void {
@@ -389,14 +391,14 @@ function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Con
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
   if (config.history !== undefined) context.send(config.history, message)
-  recordHandOverEnd(drain, message)
-  recordOwnershipChange(layer2, message, nowMs)
+  recordAddressHandOverEnd(drain, message)
+  recordAddressOwnershipChange(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", takeoverClaimDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", addressTakeoverClaimDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
-  const { next, syncWith } = withContestedAddresses(members, message, nowMs)
+  const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)
   state.members = next
   if (syncWith !== undefined) context.send(config.gossip, { kind: "sync", name: syncWith })
 }

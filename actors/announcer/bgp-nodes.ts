@@ -8,7 +8,7 @@ import {
   listEndpointNodes,
   listServingEndpoints,
 } from "../../decisions/announcement/endpoints.ts"
-import { findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /** Counts the nodes that advertise a Service by BGP, including this node. */
 export type BgpNodeCounter = (service: ServiceFacts, endpoints: EndpointFacts | undefined, poolName: string) => number
@@ -21,7 +21,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
   const { nodes, speakers } = view
   const eligible = [...nodes.values()].filter(
     ({ name }) =>
-      (typeof speakers === "string" || speakers.has(name)) && findIneligibleReason(view, name) === undefined,
+      (typeof speakers === "string" || speakers.has(name)) && findNodeIneligibleReason(view, name) === undefined,
   )
   const advertisesToPeer = ({ name, labels }: NodeFacts, advertisement: BGPAdvertisement) =>
     advertisement.nodes.has(name) &&

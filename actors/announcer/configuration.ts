@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import { compileConfiguration } from "../../config/compile.ts"
-import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
+import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { Announcements } from "./facts.ts"
+import type { ServiceAnnouncements } from "./facts.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest custom resources, and the active configuration. */
@@ -60,12 +60,12 @@ function decideConfiguration(
   facts: ConfigurationFacts,
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ConfigurationSnapshot | undefined,
-  announcements: Announcements,
+  announcements: ServiceAnnouncements,
 ): ConfigurationVerdict {
   const compiled = compileConfiguration(facts, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
-  const notes = findModeWarnings(mode, facts).map(({ text }) => text)
+  const notes = findBgpModeWarnings(mode, facts).map(({ text }) => text)
   if (active !== undefined && isDeepStrictEqual(active, snapshot)) return { kind: "unchanged", notes }
   for (const [service, { ips }] of announcements) {
     if (findServicePool(ips, snapshot, {}) === undefined) return { kind: "refused", service }
@@ -107,7 +107,7 @@ export function applyConfigurationResources(
   configuration: SpeakerConfiguration,
   facts: ConfigurationFacts,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
-  announcements: Announcements,
+  announcements: ServiceAnnouncements,
 ): { readonly next: SpeakerConfiguration; readonly verdict: ConfigurationVerdict } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")

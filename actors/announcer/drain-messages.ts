@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
 /**
  * A summary of which Services move to other nodes at shutdown. The announcer sends it after it has updated the layer 2 thread.
  */
-export interface ShutdownPlan {
+export interface ShutdownHandOverPlan {
   readonly kind: "prepared"
   /** The number of Services that another node takes over. */
   readonly handOverCount: number
@@ -18,7 +18,7 @@ export interface DrainStatus {
   /** True if `troupe drain` drained this node. */
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: IneligibleReason
+  readonly ineligibleReason?: NodeIneligibleReason
   readonly services: readonly DrainedService[]
   /** The number of prefixes that are still advertised, by peer. */
   readonly routes: Readonly<Record<string, number>>

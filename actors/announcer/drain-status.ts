@@ -1,21 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import type { Announcement } from "../../decisions/announcement/transition.ts"
+import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { PeersStatus } from "../peers/messages.ts"
-import { decideBgp } from "../../decisions/announcement/bgp.ts"
+import type { BgpPeeringStatus } from "../peers/messages.ts"
+import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { isReasonIgnoredByMetallb, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { decideService, type ServiceDecision } from "../../decisions/announcement/service.ts"
+import { isReasonIgnoredByMetallb, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
 import type { DrainedService, DrainStatus } from "./drain-messages.ts"
-import { findDrainedNodes, isHandingOver } from "./drain.ts"
-import type { AnnouncerFacts, ServiceRecord } from "./facts.ts"
+import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
+import type { AnnouncerFacts, AnnouncerServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** Computes the progress of a drain. On a node that is not drained, it predicts the effect of a drain. */
-export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersStatus, nowMs: number): DrainStatus {
+export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
   // Look up the speakers that do not support drains. `view` lists them only during a drain, but a prediction needs them too.
@@ -33,7 +33,7 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
   return omitUndefined({
     node,
     command: drain.isDrained,
-    ineligibleReason: view && findIneligibleReason(view, node),
+    ineligibleReason: view && findNodeIneligibleReason(view, node),
     services: services.sort((a, b) => (`${a.service} ${a.protocol}` < `${b.service} ${b.protocol}` ? -1 : 1)),
     routes,
     done: isEmpty && drain.waitingFor === undefined && Object.keys(routes).length === 0,
@@ -42,7 +42,7 @@ export function computeDrainStatus(state: AnnouncerState, { sessions }: PeersSta
 
 function listDrainedServices(
   state: AnnouncerState,
-  record: ServiceRecord,
+  record: AnnouncerServiceRecord,
   view: ClusterView,
   drainedView: ClusterView,
   nowMs: number,
@@ -52,23 +52,23 @@ function listDrainedServices(
   const { facts, drain, layer2 } = state
   const endpoints = facts.endpoints.get(service.key)
   const scope = { shared, shortlist: drainedView.withoutDrainSupport === undefined ? decided.shortlist : undefined }
-  const { decision: now } = decideService(service, endpoints, view, scope)
-  const { decision: afterDrain } = decideService(service, endpoints, drainedView, scope)
+  const { decision: now } = decideServiceAnnouncement(service, endpoints, view, scope)
+  const { decision: afterDrain } = decideServiceAnnouncement(service, endpoints, drainedView, scope)
   if (now.kind !== "considered" || afterDrain.kind !== "considered") return []
   const current = { service, announcement: decided.announcement, now }
   const wasOwn = (ip: Ip) => layer2.table.entries.get(ip)?.role === "handing-over" || drain.handingOver.has(ip)
-  const isHandedOver = (ip: string) => !isHandingOver(drain, layer2, ip, nowMs)
+  const isHandedOver = (ip: string) => !isHandingOverAddress(drain, layer2, ip, nowMs)
   return [
     buildLayer2Status(current, afterDrain, view, wasOwn, isHandedOver),
     buildBgpStatus(facts, current, view),
   ].filter((status) => status !== undefined)
 }
 
-type Considered = Extract<ServiceDecision, { kind: "considered" }>
+type Considered = Extract<AnnouncementDecision, { kind: "considered" }>
 
 interface CurrentDecision {
   readonly service: ServiceFacts
-  readonly announcement: Announcement | undefined
+  readonly announcement: ServiceAnnouncement | undefined
   readonly now: Considered
 }
 
@@ -83,7 +83,7 @@ function buildLayer2Status(
   const ips = now.layer2Ips ?? now.ips
   const isAnnouncedLocally = announcement?.layer2 !== undefined
   const isDone = ips.every(isHandedOver)
-  const isDrained = findIneligibleReason(view, nodeName) !== undefined
+  const isDrained = findNodeIneligibleReason(view, nodeName) !== undefined
   const leader = findLayer2Leader(afterDrain.layer2)
   const to = leader === nodeName ? undefined : leader
   const wasAnnouncedLocally = ips.some(wasOwn) && (isDrained || !isDone)
@@ -118,8 +118,8 @@ function buildBgpStatus(
     (other) =>
       other !== nodeName &&
       pool !== undefined &&
-      decideBgp(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision.kind ===
-        "announce",
+      decideBgpAnnouncement(service, now.ips, pool, endpoints.get(service.key), { ...view, nodeName: other }).decision
+        .kind === "announce",
   )
   const state = isAnnouncedLocally ? "announced" : isOnlyCandidate ? "unannounced" : "moved"
   return { service: service.key, protocol: "bgp", ips: now.ips, state, isOnlyCandidate }

@@ -1,14 +1,14 @@
-import { minDrainMetaVersion } from "../../cluster/node-meta.ts"
+import { minNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Layer2Address, Layer2Event } from "../layer2/messages.ts"
+import type { Layer2AddressRole, Layer2Event } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { ShutdownPlan } from "./drain-messages.ts"
-import type { ServiceRecords } from "./facts.ts"
+import type { ShutdownHandOverPlan } from "./drain-messages.ts"
+import type { AnnouncerServiceRecords } from "./facts.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import { type KnownMembers, isLiveMember } from "./members.ts"
-import type { DecisionResult } from "./service.ts"
+import { type KnownGossipMembers, isLiveGossipMember } from "./members.ts"
+import type { AnnouncementDecisionResult } from "./service.ts"
 
 /**
  * The state of moving this node's addresses to other nodes, for `troupe drain` or a shutdown. The steps are:
@@ -27,8 +27,8 @@ export interface DrainState {
   readonly isLeaving: boolean
   /** The Services that need a new decision before the drain is published. Undefined if no drain is waiting to be published. */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The actor that waits for the `ShutdownPlan`, if any. */
-  readonly replyTo: ActorRef<ShutdownPlan> | undefined
+  /** The actor that waits for the `ShutdownHandOverPlan`, if any. */
+  readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
   /**
    * The time at which each address started to move to another node. An entry is removed when the layer 2 thread reports the
    * result.
@@ -53,13 +53,13 @@ export const createDrainState = (): DrainState => ({
 })
 
 /** Returns the Services that need a new decision before a drain is published: all whose actor has started. */
-export const listServicesToDecide = (records: ServiceRecords, canDecide: boolean): Set<ServiceKey> =>
+export const listServicesToDecideForDrain = (records: AnnouncerServiceRecords, canDecide: boolean): Set<ServiceKey> =>
   new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /** Removes a Service from those that the drain waits for, if the Service was decided with the current drain state. */
-export function recordDrainDecision(
+export function markServiceDecidedForDrain(
   { waitingFor, isLeaving, isDrained }: DrainState,
-  { key, input: { view } }: DecisionResult,
+  { key, input: { view } }: AnnouncementDecisionResult,
 ): void {
   const reflectsDrain =
     (view.leaving === true) === isLeaving && (view.drained?.has(view.nodeName) === true) === isDrained
@@ -67,7 +67,10 @@ export function recordDrainDecision(
 }
 
 /** Summarizes which Services other nodes take over at shutdown. */
-export function planShutdown(records: ServiceRecords, { table }: Layer2TableState): ShutdownPlan {
+export function planShutdownHandOver(
+  records: AnnouncerServiceRecords,
+  { table }: Layer2TableState,
+): ShutdownHandOverPlan {
   let handOverCount = 0
   const withoutSuccessor: ServiceKey[] = []
   for (const [key, { decided }] of records) {
@@ -85,11 +88,11 @@ export function planShutdown(records: ServiceRecords, { table }: Layer2TableStat
 const handOverWithinMs = 3000
 
 /** Records the time at which an address starts to move to another node, based on its old and new layer 2 table entry. */
-export function recordHandOverStart(
+export function recordAddressHandOverStart(
   { handingOver }: DrainState,
   ip: string,
-  before: Layer2Address | undefined,
-  after: Layer2Address | undefined,
+  before: Layer2AddressRole | undefined,
+  after: Layer2AddressRole | undefined,
   nowMs: number,
 ): void {
   if (after === undefined || after.role === "own") handingOver.delete(ip)
@@ -97,7 +100,7 @@ export function recordHandOverStart(
 }
 
 /** Records that a hand-over has completed or timed out. */
-export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { event }: Layer2Event): void {
+export function recordAddressHandOverEnd({ handingOver, handOvers }: DrainState, { event }: Layer2Event): void {
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
   if (event.mac === undefined) handOvers.timeout++
@@ -105,7 +108,7 @@ export function recordHandOverEnd({ handingOver, handOvers }: DrainState, { even
 }
 
 /** Returns true while this node still answers for an address whose leader is another node. */
-export const isHandingOver = (
+export const isHandingOverAddress = (
   { handingOver }: DrainState,
   { report }: Layer2TableState,
   ip: string,
@@ -117,15 +120,15 @@ export const isHandingOver = (
 /** Returns the nodes that `troupe drain` has drained, and the live speakers that do not support drains, such as MetalLB's. */
 export function findDrainedNodes(
   { isDrained }: DrainState,
-  { byName }: KnownMembers,
+  { byName }: KnownGossipMembers,
   nodeName: string,
 ): Pick<ClusterView, "drained" | "withoutDrainSupport"> {
   const drained = new Set<string>(isDrained ? [nodeName] : [])
   const withoutDrainSupport = new Set<string>()
-  for (const { name, nodeMeta } of byName.values().filter(isLiveMember)) {
+  for (const { name, nodeMeta } of byName.values().filter(isLiveGossipMember)) {
     if (name === nodeName) continue
     if (nodeMeta?.drained === true) drained.add(name)
-    if (nodeMeta === undefined || nodeMeta.version < minDrainMetaVersion) withoutDrainSupport.add(name)
+    if (nodeMeta === undefined || nodeMeta.version < minNodeMetaVersionForDrain) withoutDrainSupport.add(name)
   }
   return omitUndefined({
     drained: drained.size > 0 ? drained : undefined,

@@ -1,36 +1,36 @@
 import { isDeepStrictEqual } from "node:util"
-import { minPoliciesMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { minNodeMetaVersionForPolicies, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
-  selectAdvertisements,
-  listConsideredNodes,
+  selectL2AdvertisementsForService,
+  listNodesInElection,
   buildElectionContext,
-  type SharedAddress,
+  type SharedAddressElection,
   computePreferenceScore,
-  findExclusion,
-  findMetallbExclusion,
+  findElectionExclusion,
+  findExclusionByMetallbRules,
 } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { type ElectionFacts, buildElectionFacts } from "../../decisions/announcement/policies.ts"
-import { resolveServiceAddresses } from "../../decisions/announcement/service.ts"
+import { type ElectionPolicyInputs, buildElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import { findLayer2AddressesAndPool } from "../../decisions/announcement/service.ts"
 import {
-  emptySpreadAssignment,
-  type SpreadAssignment,
+  emptySpreadPolicyAssignment,
+  type SpreadPolicyAssignment,
   type SpreadPolicyAddress,
-  distributeAddresses,
+  spreadAddressesOverNodes,
 } from "../../decisions/announcement/spread.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { type KnownMembers, decideLiveness, isLiveMember } from "./members.ts"
+import { type KnownGossipMembers, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The last input and result of the election policy `spread`, which distributes addresses evenly over the nodes. */
-export interface SpreadPolicyState {
+export interface SpreadElectionState {
   readonly entries: readonly SpreadPolicyAddress[]
-  readonly spread: SpreadAssignment
+  readonly spread: SpreadPolicyAssignment
 }
 
-export const initialSpreadState: SpreadPolicyState = { entries: [], spread: emptySpreadAssignment }
+export const initialSpreadElectionState: SpreadElectionState = { entries: [], spread: emptySpreadPolicyAssignment }
 
 /**
  * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Policies are active only if all live
@@ -40,20 +40,21 @@ export const initialSpreadState: SpreadPolicyState = { entries: [], spread: empt
 export function collectElectionFacts(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
-  members: KnownMembers,
-  { spread }: SpreadPolicyState,
-): ElectionFacts | undefined {
+  members: KnownGossipMembers,
+  { spread }: SpreadElectionState,
+): ElectionPolicyInputs | undefined {
   if (!usesPolicy(snapshot, () => true)) return undefined
   const metas = new Map<string, NodeMeta>()
   for (const member of members.byName.values()) {
     const { name, nodeMeta } = member
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isLiveMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minPoliciesMetaVersion)) continue
+    if (!isLiveGossipMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minNodeMetaVersionForPolicies))
+      continue
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `${name} ${problem}` }
   }
-  const liveness = decideLiveness(config, members)
-  if (liveness === "on") return buildElectionFacts(metas, spread)
+  const liveness = decideFastFailoverState(config, members)
+  if (liveness === "on") return buildElectionPolicyInputs(metas, spread)
   return { kind: "off", reason: `fast fail-over is off (${liveness?.off ?? "not configured"})` }
 }
 
@@ -66,15 +67,15 @@ const usesPolicy = ({ pools }: ConfigurationSnapshot, matches: (policy: string) 
  * Recomputes which node each address gets under the election policy `spread`, if the addresses or their candidate nodes
  * changed. An unchanged assignment remains the same object.
  */
-export function updateSpreadAssignment(
-  before: SpreadPolicyState,
+export function updateSpreadElectionState(
+  before: SpreadElectionState,
   facts: AnnouncerFacts,
   view: ClusterView,
-): SpreadPolicyState {
+): SpreadElectionState {
   if (view.election?.kind !== "on") return before
   const entries = usesPolicy(view.snapshot, (policy) => policy === "spread") ? listSpreadEntries(facts, view) : []
   if (isDeepStrictEqual(entries, before.entries)) return before
-  const spread = distributeAddresses(entries)
+  const spread = spreadAddressesOverNodes(entries)
   return { entries, spread: isDeepStrictEqual(spread, before.spread) ? before.spread : spread }
 }
 
@@ -99,16 +100,16 @@ function buildSpreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-  shared: SharedAddress | undefined,
+  shared: SharedAddressElection | undefined,
 ): SpreadPolicyAddress | undefined {
   const { speakers } = view
-  const found = resolveServiceAddresses(service, view)
+  const found = findLayer2AddressesAndPool(service, view)
   if (found === undefined || speakers === "unknown") return undefined
   const { ips, pool } = found
-  const advertisements = selectAdvertisements(service, pool.l2Advertisements)
+  const advertisements = selectL2AdvertisementsForService(service, pool.l2Advertisements)
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   if (context.policies?.isSpread !== true) return undefined
-  const nodes = listConsideredNodes(view, speakers)
+  const nodes = listNodesInElection(view, speakers)
   // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
     const scores = among.map((node) => computePreferenceScore(node, advertisements))
@@ -117,7 +118,7 @@ function buildSpreadEntry(
   }
   return {
     ip: context.ips[0],
-    allowed: selectPreferred(nodes.filter((node) => findMetallbExclusion(node, context) === undefined)),
-    candidates: selectPreferred(nodes.filter((node) => findExclusion(node, context, speakers) === undefined)),
+    allowed: selectPreferred(nodes.filter((node) => findExclusionByMetallbRules(node, context) === undefined)),
+    candidates: selectPreferred(nodes.filter((node) => findElectionExclusion(node, context, speakers) === undefined)),
   }
 }

@@ -1,23 +1,31 @@
 import { isDeepStrictEqual } from "node:util"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
-import type { Member } from "../../cluster/messages.ts"
+import type { GossipMember } from "../../cluster/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import { takeSetValues } from "../../common/collections.ts"
+import { drainSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasDrainingTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { findSharingServices, buildSharedAddress } from "../../decisions/announcement/shared-address.ts"
-import { compareViews, isAffectedByViewChange } from "../../decisions/announcement/view-change.ts"
+import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import {
+  findServicesSharingAddresses,
+  buildSharedAddressElection,
+} from "../../decisions/announcement/shared-address.ts"
+import { compareClusterViews, isAffectedByClusterChange } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectElectionFacts, updateSpreadAssignment } from "./election-facts.ts"
-import { buildDecisionInput, isManagedService, listAdvertisedPrefixes, updateServiceRecord } from "./facts.ts"
-import { collectDownLinks, decideLiveness, isLiveMember } from "./members.ts"
-import { type DecisionResult, announcedServiceActor } from "./service.ts"
+import { collectElectionFacts, updateSpreadElectionState } from "./election-facts.ts"
+import {
+  buildAnnouncementDecisionInput,
+  isManagedService,
+  listAdvertisedPrefixes,
+  updateAnnouncerServiceRecord,
+} from "./facts.ts"
+import { collectDownLinks, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
+import { type AnnouncementDecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
@@ -29,9 +37,9 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
   // List the speakers that do not support drains only while some node is being drained.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
-  const isMetallbSpeaker = (member: Member) =>
-    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveMember(member)
-  const isLivenessOn = decideLiveness(config, members) === "on"
+  const isMetallbSpeaker = (member: GossipMember) =>
+    member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
+  const isLivenessOn = decideFastFailoverState(config, members) === "on"
   return omitUndefined({
     nodeName: config.nodeName,
     snapshot,
@@ -86,7 +94,7 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
   if (isDeepStrictEqual(before, view)) return
   state.view = view
   logElection(before?.election, view?.election, context)
-  if (before === undefined || view === undefined) return decideAllServices(state, context)
+  if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
   // Schedule an evaluation even if no Service is affected. The `spread` assignment or the layer 2 and BGP settings may have
   // changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
@@ -94,7 +102,7 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
 
 function queueAffected(state: AnnouncerState, before: ClusterView, view: ClusterView): void {
   const { facts, pending } = state
-  const change = compareViews(before, view)
+  const change = compareClusterViews(before, view)
   if (change === "all") return queueAll(state)
   // The `reports` actor needs the number of nodes that advertise each Service. That number also changes with the BGPPeers' node
   // selectors, even if no decision changes.
@@ -110,15 +118,15 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     if (
       decided === undefined ||
       requested !== undefined ||
-      isAffectedByViewChange(change, decided, buildDecisionInput(facts, key, record, view))
+      isAffectedByClusterChange(change, decided, buildAnnouncementDecisionInput(facts, key, record, view))
     )
       queue(state, key)
   }
 }
 
 function logElection(
-  before: ElectionFacts | undefined,
-  now: ElectionFacts | undefined,
+  before: ElectionPolicyInputs | undefined,
+  now: ElectionPolicyInputs | undefined,
   { log }: Context<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
@@ -130,13 +138,17 @@ function logElection(
 }
 
 /** Queues all Services for a new announcement decision. */
-export function decideAllServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function queueAllAnnouncementDecisions(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
 /** Queues a Service for a new announcement decision, because the Service or its endpoints changed. */
-export function decideOneService(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): void {
+export function queueAnnouncementDecision(
+  state: AnnouncerState,
+  key: ServiceKey,
+  context: Context<AnnouncerMessage>,
+): void {
   const record = state.facts.records.get(key)
   if (record === undefined || !scheduleEvaluation(state, context)) return
   queue(state, key)
@@ -173,7 +185,7 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of takeSetValues(pending.due)) if (requestDecision(state, key, context)) requestCount++
+  for (const key of drainSet(pending.due)) if (requestDecision(state, key, context)) requestCount++
   return requestCount > 0
 }
 
@@ -183,14 +195,14 @@ function renewSharing(state: AnnouncerState): void {
   if (view === undefined) return
   const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
   const getServices = (ip: Ip) => facts.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
-  for (const ip of takeSetValues(pending.sharing)) {
-    const group = [...findSharingServices([ip], getServices, getAddresses)].flatMap((key) => {
+  for (const ip of drainSet(pending.sharing)) {
+    const group = [...findServicesSharingAddresses([ip], getServices, getAddresses)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined
         ? []
         : [{ key, record, service: record.service, endpoints: facts.endpoints.get(key) }]
     })
-    const shared = buildSharedAddress(group, view)
+    const shared = buildSharedAddressElection(group, view)
     for (const { key, record } of group) {
       if (!isDeepStrictEqual(record.shared, shared)) queue(state, key)
       record.shared = shared
@@ -202,7 +214,7 @@ function renewSharing(state: AnnouncerState): void {
 function renewSpread(state: AnnouncerState): void {
   const { view, spreadPolicy, facts } = state
   if (view?.election?.kind !== "on") return
-  state.spreadPolicy = updateSpreadAssignment(spreadPolicy, facts, view)
+  state.spreadPolicy = updateSpreadElectionState(spreadPolicy, facts, view)
   const { spread } = state.spreadPolicy
   if (spread === spreadPolicy.spread) return
   state.view = { ...view, election: { ...view.election, spread } }
@@ -221,7 +233,7 @@ function requestDecision(
   const record = facts.records.get(key)
   if (record === undefined || record.starts === 0 || !facts.isSynced || view === undefined) return false
   pending.deciding.begin(key)
-  record.requested = buildDecisionInput(facts, key, record, view)
+  record.requested = buildAnnouncementDecisionInput(facts, key, record, view)
   context.send(record.actor, { kind: "evaluate", input: record.requested, announcement: record.decided?.announcement })
   return true
 }
@@ -251,8 +263,8 @@ export function onServiceChanged(
     pending.undecided.add(key)
   }
   for (const ip of record.ips) pending.sharing.add(ip)
-  updateServiceRecord(facts, key, record, { service, ips: service ? parseCurrentAddresses(service) : [] })
-  decideOneService(state, key, context)
+  updateAnnouncerServiceRecord(facts, key, record, { service, ips: service ? parseCurrentAddresses(service) : [] })
+  queueAnnouncementDecision(state, key, context)
 }
 
 /** If a Service's actor starts more often than this without deciding, the announcer publishes the other Services without it. */
@@ -262,19 +274,23 @@ const maxBlockingStarts = 3
  * Queues a Service for a decision after its actor has started. Returns true if the actor has crashed so often that the
  * announcer now publishes the other Services without waiting for this one.
  */
-export function onServiceStarted(state: AnnouncerState, key: ServiceKey, context: Context<AnnouncerMessage>): boolean {
+export function onAnnouncedServiceActorStarted(
+  state: AnnouncerState,
+  key: ServiceKey,
+  context: Context<AnnouncerMessage>,
+): boolean {
   const record = state.facts.records.get(key)
   if (record === undefined) return false
   record.starts++
   // Queue the Service instead of deciding it now, because the election policy `spread` must first assign its address to a node.
-  decideOneService(state, key, context)
+  queueAnnouncementDecision(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }
 
 /** Stores a Service's announcement decision, and queues the affected addresses and prefixes for publishing. */
-export function onServiceDecided(
+export function onAnnouncementDecided(
   { config, facts, pending }: AnnouncerState,
-  message: DecisionResult,
+  message: AnnouncementDecisionResult,
   context: Context<AnnouncerMessage>,
 ): void {
   const { key, outcome, input } = message
@@ -298,7 +314,7 @@ export function onServiceDecided(
     const changed = { atMs, service: key, before, after: announcement, verdict, inputs: input }
     context.send(config.history, { kind: "announcement-changed", ...changed })
   }
-  updateServiceRecord(facts, key, record, { decided: outcome })
+  updateAnnouncerServiceRecord(facts, key, record, { decided: outcome })
   pending.undecided.delete(key)
   const { loadBalancerClass } = config
   if (
@@ -306,7 +322,7 @@ export function onServiceDecided(
     !isManagedService(input.service, loadBalancerClass) &&
     !isManagedService(record.service, loadBalancerClass)
   ) {
-    updateServiceRecord(facts, key, record, { ips: [], decided: undefined })
+    updateAnnouncerServiceRecord(facts, key, record, { ips: [], decided: undefined })
     records.delete(key)
     pending.deciding.drop(key)
     context.stop(record.actor)

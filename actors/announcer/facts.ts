@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from "node:util"
-import { NameIndex, setOrDelete } from "../../common/collections.ts"
-import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
+import { NamesByKeyIndex, setOrDelete } from "../../common/collections.ts"
+import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ApiMessage } from "../api.ts"
+import type { KubernetesWatchMessage } from "../api.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
-import type { Announcement } from "../../decisions/announcement/transition.ts"
-import type { DecisionInput, DecisionRequest, AnnouncementOutcome } from "./service.ts"
+import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
+import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
 import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
 /** The announcer's cache of Services, endpoints and Nodes, with the newest decision for each Service. */
 export interface AnnouncerFacts {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
-  readonly records: ServiceRecords
+  readonly records: AnnouncerServiceRecords
   /** An index of `records` by the addresses in each Service's status and last decision. */
-  readonly byAddress: NameIndex<Ip>
+  readonly byAddress: NamesByKeyIndex<Ip>
   /** An index of `records` by the prefixes that each Service advertises. */
-  readonly byPrefix: NameIndex<string>
+  readonly byPrefix: NamesByKeyIndex<string>
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
@@ -32,32 +32,32 @@ export interface AnnouncerFacts {
   /** True once the initial list from the API server is complete. */
   readonly isSynced: boolean
   /** The last reported state of the connection to the API server. */
-  readonly connection: Omit<ApiMessage & { kind: "connection" }, "kind"> | undefined
+  readonly connection: Omit<KubernetesWatchMessage & { kind: "connection" }, "kind"> | undefined
   /** The number of changes to Services, endpoints, nodes and the configuration. Mutated in place. */
   updates: number
 }
 
-export type ServiceRecords = Map<ServiceKey, ServiceRecord>
+export type AnnouncerServiceRecords = Map<ServiceKey, AnnouncerServiceRecord>
 
 /** The announcer's state for one Service. */
-export interface ServiceRecord {
+export interface AnnouncerServiceRecord {
   service: ServiceFacts | undefined
-  readonly actor: ActorRef<DecisionRequest>
+  readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** How often the Service's actor has started. */
   starts: number
   /** The newest decision for the Service. It is kept while the Service's actor restarts. */
   decided: AnnouncementOutcome | undefined
   /** The inputs of the latest decision request to the Service's actor. Undefined once the actor has replied. */
-  requested: DecisionInput | undefined
+  requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
-  shared: SharedAddress | undefined
+  shared: SharedAddressElection | undefined
 }
 
 export const createAnnouncerFacts = (): AnnouncerFacts => ({
   records: new Map(),
-  byAddress: new NameIndex(),
-  byPrefix: new NameIndex(),
+  byAddress: new NamesByKeyIndex(),
+  byPrefix: new NamesByKeyIndex(),
   endpoints: new Map(),
   stabilizing: new Map(),
   listedEndpoints: new Set(),
@@ -83,7 +83,7 @@ export function storeEndpoints(
 }
 
 /** Stores or deletes a Node. Returns `facts` itself if the Node is unchanged. */
-export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | undefined): AnnouncerFacts {
+export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFacts | undefined): AnnouncerFacts {
   if (isDeepStrictEqual(facts.nodes.get(name), node)) return facts
   const nodes = new Map(facts.nodes)
   setOrDelete(nodes, name, node)
@@ -91,7 +91,10 @@ export function withNode(facts: AnnouncerFacts, name: string, node: NodeFacts | 
 }
 
 /** Removes the Nodes and endpoints that the API server's initial list did not contain, and sets `isSynced`. */
-export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage & { kind: "synced" }): AnnouncerFacts {
+export function pruneDeletedObjects(
+  facts: AnnouncerFacts,
+  received: KubernetesWatchMessage & { kind: "synced" },
+): AnnouncerFacts {
   const { endpoints, stabilizing, listedEndpoints } = facts
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
@@ -100,11 +103,11 @@ export function pruneDeletedObjects(facts: AnnouncerFacts, received: ApiMessage 
 }
 
 /** Updates a Service's record, and the indexes that find Services by address and by prefix. */
-export function updateServiceRecord(
+export function updateAnnouncerServiceRecord(
   { byAddress, byPrefix }: AnnouncerFacts,
   key: ServiceKey,
-  record: ServiceRecord,
-  change: Partial<Pick<ServiceRecord, "service" | "ips" | "decided">>,
+  record: AnnouncerServiceRecord,
+  change: Partial<Pick<AnnouncerServiceRecord, "service" | "ips" | "decided">>,
 ): void {
   const listAddresses = () => [...record.ips, ...(record.decided?.ips ?? [])]
   const [oldAddresses, oldPrefixes] = [listAddresses(), listAdvertisedPrefixes(record.decided)]
@@ -118,23 +121,23 @@ export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined)
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 
 /** Collects the inputs for deciding whether this node announces a Service. */
-export const buildDecisionInput = (
+export const buildAnnouncementDecisionInput = (
   { endpoints }: AnnouncerFacts,
   key: ServiceKey,
-  { service, shared }: ServiceRecord,
+  { service, shared }: AnnouncerServiceRecord,
   view: ClusterView,
-): DecisionInput => ({
+): AnnouncementDecisionInput => ({
   service,
   endpoints: endpoints.get(key),
   view,
   shared,
 })
 
-export type Announcements = Iterable<readonly [ServiceKey, Announcement]>
+export type ServiceAnnouncements = Iterable<readonly [ServiceKey, ServiceAnnouncement]>
 
 /** Yields the Services that this node announces, in key order. Does no work until it is iterated. */
-export function* collectAnnouncements(records: ServiceRecords): Announcements {
-  const announcements: [ServiceKey, Announcement][] = []
+export function* collectAnnouncements(records: AnnouncerServiceRecords): ServiceAnnouncements {
+  const announcements: [ServiceKey, ServiceAnnouncement][] = []
   for (const [key, { decided }] of records) {
     if (decided?.announcement !== undefined) announcements.push([key, decided.announcement])
   }

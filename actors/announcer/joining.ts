@@ -1,6 +1,6 @@
 import type { SpeakerConfiguration } from "./configuration.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import type { KnownMembers } from "./members.ts"
+import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The state that determines whether this node has joined the gossip ring. */
@@ -8,7 +8,7 @@ interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
   readonly facts: Pick<AnnouncerFacts, "isSynced" | "connection">
   readonly configuration: Pick<SpeakerConfiguration, "snapshot">
-  readonly members: Pick<KnownMembers, "speakerAddresses" | "membership">
+  readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">
 }
 
 const maxNamed = 5
@@ -17,7 +17,7 @@ const maxNamed = 5
  * Describes what this speaker needs before it can join all other speakers in gossip, as text to follow "waiting for". Returns
  * undefined if it has joined, or if gossip is off.
  */
-export function describeJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
+export function describeGossipJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members
   if (config.gossip === undefined) return undefined
   if (!facts.isSynced || speakerAddresses === undefined) {

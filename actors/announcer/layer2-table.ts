@@ -1,14 +1,14 @@
-import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
-import type { Member } from "../../cluster/messages.ts"
+import type { SegmentGossipMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { GossipMember } from "../../cluster/messages.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
+import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
-import { mergeFrameReports } from "../layer2/counts.ts"
-import type { Layer2Address, Layer2Event, Layer2TableHeader, Layer2Report } from "../layer2/messages.ts"
+import { mergeLayer2Reports } from "../layer2/counts.ts"
+import type { Layer2AddressRole, Layer2Event, Layer2TableSettings, Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { type KnownMembers, decideLiveness, toSegmentMemberState } from "./members.ts"
+import { type KnownGossipMembers, decideFastFailoverState, toLayer2MemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The table of addresses that the layer 2 thread should answer for, and the thread's latest report. */
@@ -17,7 +17,7 @@ export interface Layer2TableState {
    * The addresses that the layer 2 thread should answer for. After a restart of the announcer, it holds the restored table
    * until a new one is published.
    */
-  readonly table: DesiredState<Layer2TableHeader, Ip, Layer2Address>
+  readonly table: DesiredState<Layer2TableSettings, Ip, Layer2AddressRole>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
@@ -54,7 +54,7 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
   return {
     ...layer2,
-    report: mergeFrameReports(layer2.report, report),
+    report: mergeLayer2Reports(layer2.report, report),
     taken: keepRecent(layer2.taken),
     yielded: keepRecent(layer2.yielded),
   }
@@ -64,7 +64,7 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
  * Records that this node took over an address or yielded it to another host. The layer 2 thread's periodic report shows the
  * change only up to one second later.
  */
-export function recordOwnershipChange(
+export function recordAddressOwnershipChange(
   { taken, yielded }: Layer2TableState,
   { event }: Layer2Event,
   nowMs: number,
@@ -78,7 +78,7 @@ export function recordOwnershipChange(
 }
 
 /** Returns two functions that test whether this node has just taken an address over, or has yielded it to another host. */
-export function findOwnershipChanges({ report, taken, yielded }: Layer2TableState, nowMs: number) {
+export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
     isJustTaken: (ip: Ip): boolean => isRecent(taken.get(ip), nowMs),
@@ -104,9 +104,9 @@ export interface Layer2TableFacts {
  */
 export function buildLayer2TableEntry(
   ip: Ip,
-  before: Layer2Address | undefined,
+  before: Layer2AddressRole | undefined,
   { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableFacts,
-): Layer2Address | undefined {
+): Layer2AddressRole | undefined {
   const outcomes = facts.byAddress
     .get(ip)
     .flatMap((key) => facts.records.get(key)?.decided ?? [])
@@ -119,7 +119,7 @@ export function buildLayer2TableEntry(
   if (announced.length > 0 && !yieldedToWitness.has(ip)) {
     return omitUndefined({
       role: "own",
-      interfaces: mergeInterfaces(announced),
+      interfaces: mergeAdvertisementInterfaces(announced),
       ahead,
       aheadWithStaleGossip: failoverRank?.aheadWithStaleGossip,
     })
@@ -147,9 +147,9 @@ export function buildLayer2TableEntry(
 /** Returns the part of the layer 2 address table that applies to all addresses: the fail-over and conflict settings. */
 export function buildLayer2TableHeader(
   config: AnnouncerConfig,
-  byName: KnownMembers["byName"],
+  byName: KnownGossipMembers["byName"],
   { snapshot }: ClusterView,
-): Layer2TableHeader {
+): Layer2TableSettings {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
   if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }
@@ -159,10 +159,10 @@ export function buildLayer2TableHeader(
   return {
     livenessConfig: omitUndefined({
       self,
-      liveness: decideLiveness(config, { byName }) === "on",
+      liveness: decideFastFailoverState(config, { byName }) === "on",
       conflictPolicy: livenessConfig.conflictPolicy,
       members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
-      watchesNodesOn: covering.length > 0 ? mergeInterfaces(covering) : undefined,
+      watchesNodesOn: covering.length > 0 ? mergeAdvertisementInterfaces(covering) : undefined,
       gossip,
     }),
   }
@@ -172,9 +172,9 @@ export function buildLayer2TableHeader(
 export const listTakenOverAddresses = ({ taken, report }: Layer2TableState): ReadonlySet<Ip> =>
   new Set([...taken.keys(), ...(report?.liveness?.taken ?? []).flatMap((text) => parseIp(text) ?? [])])
 
-function toLivenessMember(member: Member): WireMember[] {
+function toLivenessMember(member: GossipMember): WireMember[] {
   const address = parseIp(member.address)
   if (address === undefined) return []
   const { name, port, nodeMeta } = member
-  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toSegmentMemberState(member) }]
+  return [{ name, address, port, macs: nodeMeta?.macs ?? [], state: toLayer2MemberState(member) }]
 }

@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { SegmentMember as WireMember } from "../../cluster/liveness/state.ts"
-import type { Member } from "../../cluster/messages.ts"
+import type { SegmentGossipMember as WireMember } from "../../cluster/liveness/state.ts"
+import type { GossipMember } from "../../cluster/messages.ts"
 import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
-export interface KnownMembers {
+export interface KnownGossipMembers {
   /** The addresses of the speaker Pods. Undefined until they are listed. */
   readonly speakerAddresses: readonly string[] | undefined
   /** The Pod addresses that gossip was last asked to join. Undefined before the first join. */
   readonly joined: readonly string[] | undefined
   readonly membership: GossipMembership
   /** The last known state of each member. A dead member is kept while its Node exists. */
-  readonly byName: ReadonlyMap<string, Member>
+  readonly byName: ReadonlyMap<string, GossipMember>
   /** The time at which this node last requested a gossip state exchange (push/pull) with each member. */
   readonly lastSyncMs: ReadonlyMap<string, number>
 }
@@ -28,53 +28,56 @@ export interface GossipMembership {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
-  readonly received?: readonly Member[]
+  readonly received?: readonly GossipMember[]
   /** True once elections no longer wait for a complete gossip member list after a start. */
   readonly isSettled: boolean
 }
 
-export const initialMembership: GossipMembership = { speakers: "unknown", isSettled: false }
+export const initialGossipMembership: GossipMembership = { speakers: "unknown", isSettled: false }
 
-export const initialMembers: KnownMembers = {
+export const initialKnownGossipMembers: KnownGossipMembers = {
   speakerAddresses: undefined,
   joined: undefined,
-  membership: initialMembership,
+  membership: initialGossipMembership,
   byName: new Map(),
   lastSyncMs: new Map(),
 }
 
 /** Makes elections wait for a complete member list again, after a restart of the gossip thread. */
-export const restartMembership = ({ speakers }: GossipMembership): GossipMembership => ({ speakers, isSettled: false })
+export const restartGossipMembershipWait = ({ speakers }: GossipMembership): GossipMembership => ({
+  speakers,
+  isSettled: false,
+})
 
 /**
  * Stores a gossip member list. Elections start to use it once it includes all speakers or the start-up wait is over.
  * `speakerAddresses` is undefined until the speaker Pods are listed.
  */
-export function receiveMembers(
+export function receiveGossipMembers(
   membership: GossipMembership,
-  received: readonly Member[],
+  received: readonly GossipMember[],
   speakerAddresses: readonly string[] | undefined,
 ): GossipMembership {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
-  return acceptMembers({ ...membership, received })
+  return acceptGossipMembers({ ...membership, received })
 }
 
 /** Makes elections use the latest gossip member list, and ends the start-up wait for a complete list. */
-export function acceptMembers({ speakers, received }: GossipMembership): GossipMembership {
+export function acceptGossipMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, isSettled: false }
-  return { speakers: new Set(received.filter(isLiveMember).map(({ name }) => name)), received, isSettled: true }
+  return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
 }
 
 /**
  * Returns true for an alive or suspect member. As in MetalLB, a suspect stays a candidate until it is declared dead,
  * because all speakers must agree on the candidates.
  */
-export const isLiveMember = ({ state }: Member): boolean => state === "alive" || state === "suspect"
+export const isLiveGossipMember = ({ state }: GossipMember): boolean => state === "alive" || state === "suspect"
 
 /** Returns true if gossip lists every expected speaker, alive or dead. */
 function listsAllSpeakers(
-  received: readonly Member[],
+  received: readonly GossipMember[],
   before: GossipMembership["speakers"],
   speakerAddresses: readonly string[] | undefined,
 ): boolean {
@@ -91,14 +94,14 @@ const syncIntervalMs = 5_000
 
 /**
  * Decides whether to exchange gossip state (push/pull) at once with a member that also announces one of this node's addresses.
- * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `syncWith` is that member's
+ * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `startPushPullWith` is that member's
  * name, or undefined if the event is of another kind or an exchange was requested recently.
  */
-export function withContestedAddresses(
-  members: KnownMembers,
+export function planGossipSyncOnAddressConflict(
+  members: KnownGossipMembers,
   { event }: Layer2Event,
   nowMs: number,
-): { readonly next: KnownMembers; readonly syncWith: string | undefined } {
+): { readonly next: KnownGossipMembers; readonly syncWith: string | undefined } {
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
   const { by } = event
   const lastSyncMs = new Map([...members.lastSyncMs].filter(([, atMs]) => nowMs - atMs < syncIntervalMs))
@@ -108,14 +111,15 @@ export function withContestedAddresses(
 }
 
 /** Maps a gossip state to alive, left or dead. A suspect counts as alive. */
-export const toSegmentMemberState = (member: Member): WireMember["state"] =>
-  isLiveMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
+export const toLayer2MemberState = (member: GossipMember): WireMember["state"] =>
+  isLiveGossipMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */
-export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, DownLinks> | undefined {
+export function collectDownLinks({ byName }: KnownGossipMembers): ReadonlyMap<string, DownLinks> | undefined {
   const found = new Map<string, DownLinks>()
   for (const [name, member] of byName)
-    if (member.nodeMeta?.downLinks !== undefined && isLiveMember(member)) found.set(name, member.nodeMeta.downLinks)
+    if (member.nodeMeta?.downLinks !== undefined && isLiveGossipMember(member))
+      found.set(name, member.nodeMeta.downLinks)
   return found.size === 0 ? undefined : found
 }
 
@@ -123,16 +127,16 @@ export function collectDownLinks({ byName }: KnownMembers): ReadonlyMap<string, 
  * Returns "on" if fast fail-over is active, the reason if it is off, or undefined if it is not configured. It is active only if
  * all live speakers support it, because any other speaker would keep answering for an address that was taken over.
  */
-export function decideLiveness(
+export function decideFastFailoverState(
   config: Pick<AnnouncerConfig, "livenessConfig" | "gossip">,
-  { byName }: Pick<KnownMembers, "byName">,
+  { byName }: Pick<KnownGossipMembers, "byName">,
 ): "on" | { readonly off: string } | undefined {
   if (config.livenessConfig === undefined) return undefined
   if (config.gossip === undefined) return { off: "gossip is disabled" }
   if (!config.livenessConfig.liveness) return { off: "disabled on this speaker" }
   if (byName.size === 0) return { off: "gossip is starting" }
-  const sendsHeartbeats = ({ nodeMeta }: Member) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
-  const other = byName.values().find((member) => isLiveMember(member) && !sendsHeartbeats(member))
+  const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
+  const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
   return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
 }
 
@@ -140,16 +144,16 @@ export function decideLiveness(
  * Stores the gossip membership and, once the start-up wait is over, rebuilds `byName` from it. A member that gossip has dropped
  * stays in `byName` as dead while its Node exists. An unchanged `byName` remains the same object.
  */
-export function withMembership(
-  members: KnownMembers,
+export function withGossipMembership(
+  members: KnownGossipMembers,
   membership: GossipMembership,
   nodes: ReadonlyMap<string, NodeFacts>,
   nodeName: string,
-): KnownMembers {
+): KnownGossipMembers {
   const { received, isSettled } = membership
   const { byName, speakerAddresses } = members
   if (received === undefined || !isSettled) return { ...members, membership }
-  const next = new Map<string, Member>()
+  const next = new Map<string, GossipMember>()
   const names = new Set(received.map(({ name }) => name))
   for (const [name, member] of byName) {
     if (!names.has(name) && nodes.has(name)) next.set(name, { ...member, state: "dead" })
@@ -174,10 +178,10 @@ function buildMembersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,
   speakerAddresses: readonly string[] | undefined,
   port: number | undefined,
-): readonly Member[] {
+): readonly GossipMember[] {
   if (port === undefined) return []
   const speakers = new Set(speakerAddresses)
-  return [...nodes.values()].flatMap(({ name, internalIPs }): Member[] => {
+  return [...nodes.values()].flatMap(({ name, internalIPs }): GossipMember[] => {
     const address = internalIPs.find((ip) => speakers.has(ip))
     return address === undefined ? [] : [{ name, address, port, state: "dead" }]
   })
@@ -187,9 +191,9 @@ function buildMembersFromPods(
  * Returns a member's gossip metadata. Subnets and address claims that are missing, as after a restart, keep their previous
  * values.
  */
-function mergeNodeMeta(member: Member, before: NodeMeta | undefined): NodeMeta | undefined {
+function mergeNodeMeta(member: GossipMember, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
-  if (nodeMeta === undefined) return isLiveMember(member) ? undefined : before
+  if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before
   const subnets = nodeMeta.subnets ?? before?.subnets
   const claims = nodeMeta.claims ?? before?.claims
   return omitUndefined({ ...nodeMeta, subnets, claims })

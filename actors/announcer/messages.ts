@@ -1,31 +1,37 @@
-import type { Member, Members } from "../../cluster/messages.ts"
-import type { WitnessReport } from "../../cluster/witness/messages.ts"
+import type { GossipMember, GossipMemberList } from "../../cluster/messages.ts"
+import type { SplitBrainWitnessReport } from "../../cluster/witness/messages.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { WorkQueueCounts } from "../../common/work-meter.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { SavedDesiredState } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ApiMessage } from "../api.ts"
-import type { PeersStatus } from "../peers/messages.ts"
-import type { ServiceDetails } from "./service-details.ts"
-import type { DrainStatus, ShutdownPlan } from "./drain-messages.ts"
-import type { Layer2Address, Layer2Event, Layer2TableHeader, Layer2Report, LivenessReport } from "../layer2/messages.ts"
+import type { KubernetesWatchMessage } from "../api.ts"
+import type { BgpPeeringStatus } from "../peers/messages.ts"
+import type { ServiceDiagnosisDetails } from "./service-details.ts"
+import type { DrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
+import type {
+  Layer2AddressRole,
+  Layer2Event,
+  Layer2TableSettings,
+  Layer2Report,
+  Layer2LivenessReport,
+} from "../layer2/messages.ts"
 import type { SplitBrainAction } from "./yield-to-witness.ts"
-import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
-import type { IneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncementProtocol } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
 
 /** The messages that other actors send to the announcer. */
 export type AnnouncerCommand =
-  | ApiMessage
+  | KubernetesWatchMessage
   /** The actor that watches the API server has stopped. After its restart, it sends all objects again. */
   | { readonly kind: "api-exited" }
-  | Members
+  | GossipMemberList
   | Layer2Report
   | Layer2Event
-  | WitnessReport
+  | SplitBrainWitnessReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
   /** The `peers` or `reports` actor has started or restarted, and needs its full state. */
@@ -36,24 +42,31 @@ export type AnnouncerCommand =
    * Restores the layer 2 address table after a restart of the announcer. If the layer 2 thread restarts before all Services are
    * decided again, it gets this table.
    */
-  | { readonly kind: "restore"; readonly saved: SavedDesiredState<Layer2TableHeader, Ip, Layer2Address> | undefined }
+  | {
+      readonly kind: "restore"
+      readonly saved: SavedDesiredState<Layer2TableSettings, Ip, Layer2AddressRole> | undefined
+    }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }
   /** Requests a `DrainStatus`. `bgp` is the state of the sessions, which the reply includes. */
-  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: PeersStatus }
+  | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus>; readonly bgp: BgpPeeringStatus }
   /** Moves all layer 2 addresses to other nodes before a shutdown. BGP sessions are closed separately. */
-  | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownPlan> }
-  | { readonly kind: "get-service-details"; readonly key: ServiceKey; readonly replyTo: ActorRef<ServiceDetails> }
+  | { readonly kind: "leave"; readonly replyTo: ActorRef<ShutdownHandOverPlan> }
+  | {
+      readonly kind: "get-service-details"
+      readonly key: ServiceKey
+      readonly replyTo: ActorRef<ServiceDiagnosisDetails>
+    }
   | {
       readonly kind: "status"
-      readonly query?: StatusQuery
+      readonly query?: SpeakerStatusQuery
       readonly replyTo: ActorRef<SpeakerStatus>
-      readonly bgp: PeersStatus
+      readonly bgp: BgpPeeringStatus
     }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: PeersStatus }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<SpeakerMetrics>; readonly bgp: BgpPeeringStatus }
 
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
-export interface StatusQuery {
+export interface SpeakerStatusQuery {
   /**
    * Selects one Service, and lists the election reasons for every node. If absent, a large cluster lists reasons only for the
    * best-ranked nodes.
@@ -66,12 +79,12 @@ export interface StatusQuery {
 }
 
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
-export interface SpeakerStatus extends PeersStatus {
+export interface SpeakerStatus extends BgpPeeringStatus {
   readonly node: string
   /** True once the initial list from the API server is complete. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
-  readonly ineligibleReason?: IneligibleReason
+  readonly ineligibleReason?: NodeIneligibleReason
   /** The last reported state of the connection to the API server. */
   readonly connection?: { readonly connected: boolean; readonly reason: string }
   readonly configuration: ConfigurationStatus
@@ -81,15 +94,15 @@ export interface SpeakerStatus extends PeersStatus {
   /** The names of this node's interfaces. */
   readonly interfaces: readonly string[]
   /** The state of fast fail-over. Absent if it is not configured. */
-  readonly liveness?: LivenessStatus
+  readonly liveness?: FastFailoverStatus
   /** The state of the layer 2 election policies, such as `sticky` and `spread`. Absent if no L2Advertisement sets one. */
   readonly policies?: ElectionPoliciesStatus
   /** The state of split-brain detection through an external store (the witness). Absent if none is configured. */
-  readonly witness?: WitnessStatus
+  readonly witness?: SplitBrainWitnessStatus
   /** How many Services this speaker knows, and how many it announces by each protocol. */
   readonly counts: Readonly<Record<"services" | AnnouncementProtocol, number>>
   /** One page of the Services that the query selects, in key order. */
-  readonly services: readonly ServiceStatus[]
+  readonly services: readonly ServiceAnnouncementStatus[]
   /** The token with which to request the next page. Absent on the last page. */
   readonly continue?: string
 }
@@ -107,18 +120,18 @@ export interface ElectionPoliciesStatus {
 }
 
 /** The last report of the witness (the external store that detects split brains), and its effect on this node. */
-export interface WitnessStatus extends Omit<WitnessReport, "kind"> {
+export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
   /** The addresses that this node does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yielded: readonly string[]
 }
 
 /** The state of fast fail-over, with the layer 2 thread's last report. */
-export interface LivenessStatus {
+export interface FastFailoverStatus {
   readonly state: "on" | "off"
   /** The reason why fast fail-over is off. */
   readonly reason?: string
-  readonly report?: LivenessReport
+  readonly report?: Layer2LivenessReport
 }
 
 interface ConfigurationStatus {
@@ -130,7 +143,7 @@ interface ConfigurationStatus {
 
 interface GossipStatus {
   /** The gossip members. In a large cluster the list is truncated, with dead and suspect members first. */
-  readonly members: readonly Member[]
+  readonly members: readonly GossipMember[]
   /** How many members are left out, and how many of those are alive. Absent if all are listed. */
   readonly omitted?: { readonly members: number; readonly alive: number }
   /** The names of the live speakers that take part in layer 2 elections. */
@@ -140,7 +153,7 @@ interface GossipStatus {
 }
 
 /** Whether this node announces a Service, with the reasons. */
-export interface ServiceStatus {
+export interface ServiceAnnouncementStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
   readonly pool?: string
@@ -152,7 +165,7 @@ export interface ServiceStatus {
     readonly leader?: string
   }
   /** The announcement decision and its reasons in structured form. */
-  readonly verdict: ServiceVerdict
+  readonly verdict: AnnouncementVerdict
 }
 
 interface ProtocolStatus {
@@ -162,7 +175,7 @@ interface ProtocolStatus {
 }
 
 /** The values of the speaker's metrics. `daemon/metrics/speaker.ts` gives them names and labels. */
-export interface SpeakerMetrics extends PeersStatus {
+export interface SpeakerMetrics extends BgpPeeringStatus {
   readonly node: string
   readonly announced: readonly {
     readonly service: ServiceKey
@@ -170,12 +183,12 @@ export interface SpeakerMetrics extends PeersStatus {
     readonly ip: string
   }[]
   /** The reason why this node may not announce. Absent if it is eligible. */
-  readonly ineligibleReason?: IneligibleReason
+  readonly ineligibleReason?: NodeIneligibleReason
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { readonly confirmed: number; readonly timeout: number }
   readonly layer2: Pick<Layer2Report, "requestsReceived" | "responsesSent" | "gratuitousSent" | "dropped" | "liveness">
   readonly policies?: ElectionPoliciesStatus
-  readonly witness?: WitnessStatus
+  readonly witness?: SplitBrainWitnessStatus
   /** The number of handled changes to Services, nodes and the configuration. */
   readonly updates: number
   readonly updateErrors: number

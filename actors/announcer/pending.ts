@@ -3,7 +3,7 @@ import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-met
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The Services, addresses and prefixes that the announcer still has to decide or publish. Mutated in place. */
-export interface PendingDecisions {
+export interface AnnouncerWorkQueues {
   /** The Services whose announcement must be decided again. */
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message is in the mailbox. */
@@ -31,7 +31,7 @@ export interface PendingDecisions {
   readonly deciding: WorkQueueMeter
 }
 
-export const createPendingDecisions = (getNowMs: () => number): PendingDecisions => ({
+export const createAnnouncerWorkQueues = (getNowMs: () => number): AnnouncerWorkQueues => ({
   due: new Set(),
   isEvaluating: false,
   sharing: new Set(),

@@ -1,44 +1,44 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
-import { takeSetValues } from "../../common/collections.ts"
+import { drainSet } from "../../common/collections.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { Layer2Table } from "../layer2/messages.ts"
-import type { PrefixRoutes } from "../session/messages.ts"
-import { allowsHandOver, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { recordHandOverStart, planShutdown } from "./drain.ts"
+import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
+import type { RoutesForPrefix } from "../session/messages.ts"
+import { canAnswerUntilHandOver, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { buildLayer2TableEntry, buildLayer2TableHeader, listTakenOverAddresses } from "./layer2-table.ts"
-import { restartMembership } from "./members.ts"
-import type { PendingDecisions } from "./pending.ts"
-import { listReportedServices, collectNetworkState } from "./report.ts"
+import { restartGossipMembershipWait } from "./members.ts"
+import type { AnnouncerWorkQueues } from "./pending.ts"
+import { listReportedServices, collectLayer2NetworkState } from "./report.ts"
 import type { AnnouncerState } from "./state.ts"
-import { computeStickyClaims, buildOwnNodeMeta } from "./sticky-claims.ts"
+import { computeStickyElectionClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { buildWitnessCommand } from "./witness.ts"
+import { buildSplitBrainWitnessCommand } from "./witness.ts"
 
-/** Schedules `flushPublications` to run after the messages that are already in the mailbox, if there is a change to publish. */
-export function scheduleFlush({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
+/** Schedules `publishAnnouncements` to run after the messages that are already in the mailbox, if there is a change to publish. */
+export function scheduleAnnouncementPublishing({ pending }: AnnouncerState, context: Context<AnnouncerMessage>): void {
   if (pending.isFlushScheduled || !pending.isDirty || pending.undecided.size > 0) return
   pending.isFlushScheduled = true
   context.send(context.self, { kind: "flush" })
 }
 
 /** Sends changed addresses to the layer 2 thread, and changed BGP routes to the `peers` actor. */
-export function flushPublications(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishAnnouncements(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { pending, facts, view } = state
   pending.isFlushScheduled = false
   if (pending.undecided.size > 0 || !facts.isSynced || view === undefined) return
   publishTable(state, view, context)
   publishRoutes(state, view, context)
   pending.isDirty = !state.layer2.table.isPublished || !state.routes.isPublished
-  updateStickyClaims(state, context)
-  publishToWitness(state, context)
+  updateStickyElectionClaims(state, context)
+  publishToSplitBrainWitness(state, context)
   scheduleReports(pending, context)
 }
 
 /** Schedules a debounced update to the `reports` actor. Further changes postpone the update, but not past a deadline. */
-function scheduleReports(pending: PendingDecisions, { timers, environment }: Context<AnnouncerMessage>): void {
+function scheduleReports(pending: AnnouncerWorkQueues, { timers, environment }: Context<AnnouncerMessage>): void {
   const nowMs = environment.clock.monotonicMs()
   pending.reportDeadlineMs ??= nowMs + reportAtLatestMs
   // Each change restarts the debounce timer, unless the timer would then fire after the deadline.
@@ -52,7 +52,7 @@ const reportAtLatestMs = 2_000
  * Returns the state, besides the Service decisions, on which the layer 2 address table and the BGP routes depend. Both are
  * published again when it changes.
  */
-export const getPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
+export const getAnnouncerPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
   byName: members.byName,
   yieldedToWitness: witness.yielded,
@@ -77,10 +77,10 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
-  for (const ip of takeSetValues(pending.addresses)) {
+  for (const ip of drainSet(pending.addresses)) {
     const before = table.entries.get(ip)
     const after = buildLayer2TableEntry(ip, before, tableFacts)
-    recordHandOverStart(drain, ip, before, after, nowMs)
+    recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
   sendTable(config, table.commit(buildLayer2TableHeader(config, members.byName, view)), context)
@@ -88,7 +88,7 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
 
 function sendTable(
   { layer2, stateHolder }: AnnouncerConfig,
-  update: Layer2Table["update"] | undefined,
+  update: Layer2AddressTableUpdate["update"] | undefined,
   context: Context<AnnouncerMessage>,
 ): void {
   if (update === undefined) return
@@ -100,18 +100,18 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   const { config, configuration, facts, routes, pending } = state
   // During a shutdown, leave the routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
-  for (const prefix of takeSetValues(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
-  const ineligibleReason = findIneligibleReason(view, view.nodeName)
+  for (const prefix of drainSet(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
+  const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && allowsHandOver(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canAnswerUntilHandOver(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
 
-function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): PrefixRoutes | undefined {
+function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): RoutesForPrefix | undefined {
   const routes = byPrefix.get(prefix).flatMap((key) => records.get(key)?.decided?.announcement?.bgp?.routes ?? [])
   const distinct = new Map(
     routes.filter((route) => route.prefix === prefix).map((route) => [JSON.stringify(route), route]),
@@ -120,7 +120,7 @@ function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): P
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const publishTopics = ["table", "routes", "services"] as const
+export const announcerStateTopics = ["table", "routes", "services"] as const
 
 /**
  * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
@@ -144,50 +144,49 @@ export function resendDesiredState(
 }
 
 /** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
-export function updateStickyClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function updateStickyElectionClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
   // After a restart, keep the existing claims until all Services are decided and the layer 2 address table is published.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
   const held = { nodeName: config.nodeName, records, members, layer2, yieldedToWitness: witness.yielded }
-  const claiming = computeStickyClaims(sticky.claiming, held, nowMs)
+  const claiming = computeStickyElectionClaims(sticky.claiming, held, nowMs)
   state.sticky = { ...sticky, claiming }
   if (claiming.dueMs === Number.POSITIVE_INFINITY) context.timers.cancel("claims")
   else context.timers.set("claims", Math.max(1, claiming.dueMs - nowMs), { kind: "claims-due" })
 }
 
 /** Sends this node's metadata to gossip if it changed. */
-export function publishNodeMeta(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishGossipMetadata(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, members, layer2, sticky, drain } = state
-  const nodeMeta = buildOwnNodeMeta(sticky, config, members, layer2.report, drain.isPublished, state.view)
+  const nodeMeta = buildOwnGossipMetadata(sticky, config, members, layer2.report, drain.isPublished, state.view)
   if (config.gossip === undefined || nodeMeta === undefined || isDeepStrictEqual(nodeMeta, sticky.nodeMeta)) return
   state.sticky = { ...sticky, nodeMeta }
   context.send(config.gossip, { kind: "node-meta", nodeMeta })
 }
 
 /** Sends the addresses that this node announces to the split-brain witness, if they changed. */
-export function publishToWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishToSplitBrainWitness(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, witness, layer2 } = state
-  const command = config.witness && buildWitnessCommand(witness, layer2)
+  const command = config.witness && buildSplitBrainWitnessCommand(witness, layer2)
   if (config.witness === undefined || command === undefined || isDeepStrictEqual(command, witness.lastSent)) return
   state.witness = { ...witness, lastSent: command }
   context.send(config.witness.ref, command)
 }
 
 /** Publishes the changed Services to the `reports` actor, once all Services have been decided. */
-export function reportServices(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishServicesToReportsActor(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listReportedServices(takeSetValues(pending.reports), facts, view))
-    services.set(key, service)
+  for (const [key, service] of listReportedServices(drainSet(pending.reports), facts, view)) services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }
 
 /** Sends the state of gossip and layer 2 to the `reports` actor if it changed. */
-export function publishNetworkState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  const next = collectNetworkState(state.members, state.layer2, state.witness, state.view)
+export function publishLayer2NetworkState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+  const next = collectLayer2NetworkState(state.members, state.layer2, state.witness, state.view)
   if (isDeepStrictEqual(next, state.networkState)) return
   state.networkState = next
   context.send(state.config.reports, next)
@@ -198,10 +197,10 @@ export function publishNetworkState(state: AnnouncerState, context: Context<Anno
  * Services have been decided again.
  */
 export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
-  flushPublications(state, context)
+  publishAnnouncements(state, context)
   const { drain, facts, layer2 } = state
   state.drain = { ...drain, waitingFor: undefined, isPublished: drain.isDrained, replyTo: undefined }
-  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdown(facts.records, layer2))
+  if (drain.replyTo !== undefined) context.send(drain.replyTo, planShutdownHandOver(facts.records, layer2))
 }
 
 /** Subscribes to the reports and events of the layer 2 thread. */
@@ -230,7 +229,7 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
 }
 
 /** Sends a started or restarted thread its subscriptions and its full state. */
-export function onThreadStarted(
+export function onSpeakerThreadStarted(
   state: AnnouncerState,
   thread: "gossip" | "layer2" | "witness",
   context: Context<AnnouncerMessage>,
@@ -240,7 +239,7 @@ export function onThreadStarted(
   switch (thread) {
     case "gossip":
       if (config.gossip === undefined) return
-      state.members = { ...members, membership: restartMembership(members.membership), joined: undefined }
+      state.members = { ...members, membership: restartGossipMembershipWait(members.membership), joined: undefined }
       state.sticky = { ...state.sticky, nodeMeta: undefined }
       context.send(config.gossip, subscribe)
       return
@@ -251,6 +250,6 @@ export function onThreadStarted(
       if (config.witness === undefined) return
       state.witness = { ...state.witness, lastSent: undefined }
       context.send(config.witness.ref, subscribe)
-      return publishToWitness(state, context)
+      return publishToSplitBrainWitness(state, context)
   }
 }

@@ -3,11 +3,11 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
 import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { describeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
-import type { KnownMembers } from "./members.ts"
-import type { WitnessSyncState } from "./witness.ts"
+import type { KnownGossipMembers } from "./members.ts"
+import type { SplitBrainWitnessSyncState } from "./witness.ts"
 
 /**
  * Yields each given Service with its announcement, for the `reports` actor. The value is undefined if the Service was deleted
@@ -36,13 +36,13 @@ export function* listReportedServices(
 }
 
 /** Collects the state of gossip, layer 2 and the split-brain witness, which the `reports` actor uses to detect problems. */
-export function collectNetworkState(
-  { byName }: KnownMembers,
+export function collectLayer2NetworkState(
+  { byName }: KnownGossipMembers,
   { report }: Layer2TableState,
-  witness: WitnessSyncState,
+  witness: SplitBrainWitnessSyncState,
   view: ClusterView | undefined,
 ): Layer2NetworkState {
-  const ineligibleReason = view && findIneligibleReason(view, view.nodeName)
+  const ineligibleReason = view && findNodeIneligibleReason(view, view.nodeName)
   return omitUndefined({
     kind: "network-state",
     liveMembers: new Set([...byName.values()].flatMap(({ name, state }) => (state === "dead" ? [] : [name]))),

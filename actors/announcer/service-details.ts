@@ -1,16 +1,16 @@
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
-import type { Member } from "../../cluster/messages.ts"
-import type { Endpoint, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
+import type { GossipMember } from "../../cluster/messages.ts"
+import type { EndpointSliceEntry, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 
 /** What this speaker knows about one Service, for `troupe diagnose`. */
-export interface ServiceDetails {
+export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
   readonly known?: ProbedService
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
-  readonly members: ReadonlyMap<string, Member>
+  readonly members: ReadonlyMap<string, GossipMember>
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
@@ -18,17 +18,17 @@ export interface ServiceDetails {
 export interface ProbedService {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly EndpointSliceEntry[]
   /** The node that should answer ARP and NDP for the Service. Absent if there is none. */
   readonly leader?: string
 }
 
 /** Collects a Service's addresses, ports, endpoints and announcing node for `troupe diagnose`. */
-export function collectServiceDetails(
+export function collectServiceDiagnosisDetails(
   { records, endpoints, nodes }: AnnouncerFacts,
-  members: ServiceDetails["members"],
+  members: ServiceDiagnosisDetails["members"],
   key: ServiceKey,
-): ServiceDetails {
+): ServiceDiagnosisDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
   const known: ProbedService = omitUndefined({

@@ -4,33 +4,41 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findVerdictWarnings } from "./warnings.ts"
-import { findSuccessor, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { describePolicy, isPolicyReason } from "../../decisions/announcement/policies.ts"
-import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
-import { type ElectionInput, type ElectionShortlist, buildShortlist } from "../../decisions/announcement/shortlist.ts"
+import { findAnnouncementWarnings } from "./warnings.ts"
+import { findHandOverTarget, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { describeElectionPolicyReason, isElectionPolicyReason } from "../../decisions/announcement/policies.ts"
+import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import {
+  type ElectionInput,
+  type ElectionShortlist,
+  buildElectionShortlist,
+} from "../../decisions/announcement/shortlist.ts"
 import { type FailoverRank, computeFailoverRank } from "../../decisions/announcement/failover-rank.ts"
-import { type Announcement, applyDecision, type AnnouncementStep } from "../../decisions/announcement/transition.ts"
+import {
+  type ServiceAnnouncement,
+  applyAnnouncementDecision,
+  type AnnouncementChangeEvent,
+} from "../../decisions/announcement/transition.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** A request to a Service's actor to decide whether this node announces the Service. It contains all inputs. */
-export interface DecisionRequest {
+export interface AnnouncementDecisionRequest {
   readonly kind: "evaluate"
-  readonly input: DecisionInput
+  readonly input: AnnouncementDecisionInput
   /** The previous announcement. A restarted actor reads it, so that it does not repeat Events and log lines. */
-  readonly announcement: Announcement | undefined
+  readonly announcement: ServiceAnnouncement | undefined
 }
 
 /** The inputs of an announcement decision for one Service. */
-export type DecisionInput = ElectionInput
+export type AnnouncementDecisionInput = ElectionInput
 
 /** A Service actor's reply to a request for a decision. */
-export interface DecisionResult {
+export interface AnnouncementDecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
   readonly outcome: AnnouncementOutcome
-  readonly verdict: ServiceVerdict
-  readonly input: DecisionInput
+  readonly verdict: AnnouncementVerdict
+  readonly input: AnnouncementDecisionInput
 }
 
 /**
@@ -42,7 +50,7 @@ export interface AnnouncementOutcome {
   /** The Service's addresses that use layer 2. They differ from `ips` only for a Service with two pools. */
   readonly layer2Ips: readonly Ip[]
   /** This node's announcement of the Service, if any. The object keeps its identity while it is unchanged. */
-  readonly announcement: Announcement | undefined
+  readonly announcement: ServiceAnnouncement | undefined
   /**
    * This node's rank among the nodes that can take the Service over. Undefined if it is not a candidate, or fast
    * fail-over is off.
@@ -62,31 +70,34 @@ export interface AnnouncementOutcome {
 interface ServiceConfig {
   readonly key: ServiceKey
   readonly api: Pick<ClusterApi, "recordEvent">
-  readonly announcer: ActorRef<DecisionResult>
+  readonly announcer: ActorRef<AnnouncementDecisionResult>
 }
 
 interface ServiceState {
   readonly config: ServiceConfig
   /** The announcement and the warnings from this actor's previous decision. Absent before the first decision. */
-  readonly last?: { readonly announcement: Announcement | undefined; readonly warnings: readonly string[] }
+  readonly last?: { readonly announcement: ServiceAnnouncement | undefined; readonly warnings: readonly string[] }
 }
 
 /** Decides whether this node announces one Service, emits the Events and log lines, and sends the result to the announcer. */
-export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionRequest> = {
+export const announcedServiceActor: Actor<ServiceConfig, ServiceState, AnnouncementDecisionRequest> = {
   kind: "announced-service",
   start: (config) => ({ config }),
   receive({ config, last }, message, context) {
     const { input } = message
-    const shortlist = buildShortlist(input)
-    const verdict = decideService(input.service, input.endpoints, input.view, { shared: input.shared, shortlist })
+    const shortlist = buildElectionShortlist(input)
+    const verdict = decideServiceAnnouncement(input.service, input.endpoints, input.view, {
+      shared: input.shared,
+      shortlist,
+    })
     const before = last === undefined ? message.announcement : last.announcement
-    const { after, steps } = applyDecision(before, verdict.decision)
+    const { after, steps } = applyAnnouncementDecision(before, verdict.decision)
     for (const step of steps) reportStep(step, config, input, describePolicyReasons(verdict), context)
 
     const warnings = listPortWarnings(after, input)
     for (const message of warnings)
       if (!last?.warnings.includes(message)) createEventRecorder(config, input)("Warning", "announceFailed", message)
-    for (const warning of findVerdictWarnings(verdict)) {
+    for (const warning of findAnnouncementWarnings(verdict)) {
       const text = JSON.stringify(warning)
       warnings.push(text)
       if (last?.warnings.includes(text)) continue
@@ -104,10 +115,10 @@ export const announcedServiceActor: Actor<ServiceConfig, ServiceState, DecisionR
 }
 
 function buildOutcome(
-  { decision }: ServiceVerdict,
-  announcement: Announcement | undefined,
+  { decision }: AnnouncementVerdict,
+  announcement: ServiceAnnouncement | undefined,
   shortlist: ElectionShortlist | undefined,
-  { service, endpoints, view, shared }: DecisionInput,
+  { service, endpoints, view, shared }: AnnouncementDecisionInput,
 ): AnnouncementOutcome {
   const considered = decision.kind === "considered" ? decision : undefined
   const { ips = [], layer2Ips = ips, layer2 } = considered ?? {}
@@ -125,7 +136,7 @@ function buildOutcome(
       advertisements &&
       computeFailoverRank(service, considered, advertisements, endpoints, view, { shared, shortlist }),
     leader: layer2 && findLayer2Leader(layer2),
-    canHandOver: layer2 !== undefined && findSuccessor(layer2, view.nodeName) !== undefined,
+    canHandOver: layer2 !== undefined && findHandOverTarget(layer2, view.nodeName) !== undefined,
     isStopping: layer2?.decision.kind === "withhold" && layer2.decision.reason === "speakerStopping",
     isProvisional: view.speakers === "unknown",
     shortlist,
@@ -133,16 +144,21 @@ function buildOutcome(
 }
 
 /** Describes how election policies, such as `sticky` or `spread`, affected the decision. The texts are for the log. */
-const describePolicyReasons = ({ decision }: ServiceVerdict): readonly string[] =>
+const describePolicyReasons = ({ decision }: AnnouncementVerdict): readonly string[] =>
   decision.kind === "considered"
-    ? decision.layer2.reasons.flatMap((reason) => (isPolicyReason(reason) ? [describePolicy(reason)] : []))
+    ? decision.layer2.reasons.flatMap((reason) =>
+        isElectionPolicyReason(reason) ? [describeElectionPolicyReason(reason)] : [],
+      )
     : []
 
 /**
  * Returns a warning for each interface in the L2Advertisements that is a port of a bridge or bond, unless that bridge or bond
  * is listed too.
  */
-function listPortWarnings(announcement: Announcement | undefined, { view }: DecisionInput): string[] {
+function listPortWarnings(
+  announcement: ServiceAnnouncement | undefined,
+  { view }: AnnouncementDecisionInput,
+): string[] {
   const names = announcement?.layer2?.interfaces ?? "all"
   if (names === "all") return []
   return [...(view.masters ?? [])]
@@ -154,7 +170,7 @@ function listPortWarnings(announcement: Announcement | undefined, { view }: Deci
 }
 
 const createEventRecorder =
-  ({ key, api }: ServiceConfig, { service, view }: DecisionInput) =>
+  ({ key, api }: ServiceConfig, { service, view }: AnnouncementDecisionInput) =>
   (type: "Normal" | "Warning", reason: string, message: string): void => {
     if (service === undefined) return
     api.recordEvent({
@@ -169,11 +185,11 @@ const createEventRecorder =
   }
 
 function reportStep(
-  step: AnnouncementStep,
+  step: AnnouncementChangeEvent,
   config: ServiceConfig,
-  input: DecisionInput,
+  input: AnnouncementDecisionInput,
   policies: readonly string[],
-  { log }: Context<DecisionRequest>,
+  { log }: Context<AnnouncementDecisionRequest>,
 ): void {
   const { key } = config
   const { nodeName } = input.view

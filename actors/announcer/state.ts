@@ -2,19 +2,19 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredState } from "../../supervision/desired-state.ts"
 import type { BgpSettings } from "../peers/messages.ts"
-import type { ReportedService, Layer2NetworkState, ServicesUpdateHeader } from "../reports/messages.ts"
-import type { PrefixRoutes } from "../session/messages.ts"
+import type { ReportedService, Layer2NetworkState, ReportedServicesHeader } from "../reports/messages.ts"
+import type { RoutesForPrefix } from "../session/messages.ts"
 import { type SpeakerConfiguration, createSpeakerConfiguration } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, createDrainState } from "./drain.ts"
-import { initialSpreadState, type SpreadPolicyState } from "./election-facts.ts"
+import { initialSpreadElectionState, type SpreadElectionState } from "./election-facts.ts"
 import { type AnnouncerFacts, createAnnouncerFacts } from "./facts.ts"
 import { type Layer2TableState, createLayer2TableState } from "./layer2-table.ts"
-import { type KnownMembers, initialMembers } from "./members.ts"
-import { createPendingDecisions, type PendingDecisions } from "./pending.ts"
-import { initialStickyClaims, type StickyClaims } from "./sticky-claims.ts"
+import { type KnownGossipMembers, initialKnownGossipMembers } from "./members.ts"
+import { createAnnouncerWorkQueues, type AnnouncerWorkQueues } from "./pending.ts"
+import { initialStickyElectionState, type StickyElectionState } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
-import { initialWitnessSyncState, type WitnessSyncState } from "./witness.ts"
+import { initialSplitBrainWitnessSync, type SplitBrainWitnessSyncState } from "./witness.ts"
 
 /**
  * The announcer's state. To change a field, assign a new object, because changes are detected by reference. The exceptions are
@@ -24,19 +24,19 @@ export interface AnnouncerState {
   readonly config: AnnouncerConfig
   facts: AnnouncerFacts
   configuration: SpeakerConfiguration
-  members: KnownMembers
+  members: KnownGossipMembers
   layer2: Layer2TableState
-  sticky: StickyClaims
-  witness: WitnessSyncState
+  sticky: StickyElectionState
+  witness: SplitBrainWitnessSyncState
   drain: DrainState
   /** The cluster state that all announcement decisions use. Undefined without a valid configuration. */
   view: ClusterView | undefined
-  spreadPolicy: SpreadPolicyState
-  readonly pending: PendingDecisions
+  spreadPolicy: SpreadElectionState
+  readonly pending: AnnouncerWorkQueues
   /** The BGP routes by prefix, as published to the `peers` actor. */
-  readonly routes: DesiredState<BgpSettings, string, PrefixRoutes>
+  readonly routes: DesiredState<BgpSettings, string, RoutesForPrefix>
   /** The Services and their announcements, as published to the `reports` actor. */
-  readonly services: DesiredState<ServicesUpdateHeader, ServiceKey, ReportedService>
+  readonly services: DesiredState<ReportedServicesHeader, ServiceKey, ReportedService>
   /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
   networkState: Layer2NetworkState | undefined
 }
@@ -50,14 +50,14 @@ export function createAnnouncerState(
     config,
     facts: createAnnouncerFacts(),
     configuration: createSpeakerConfiguration(getNowMs),
-    members: initialMembers,
+    members: initialKnownGossipMembers,
     layer2: createLayer2TableState(new DesiredState(self, "table")),
-    sticky: initialStickyClaims,
-    witness: initialWitnessSyncState,
+    sticky: initialStickyElectionState,
+    witness: initialSplitBrainWitnessSync,
     drain: createDrainState(),
     view: undefined,
-    spreadPolicy: initialSpreadState,
-    pending: createPendingDecisions(getNowMs),
+    spreadPolicy: initialSpreadElectionState,
+    pending: createAnnouncerWorkQueues(getNowMs),
     routes: new DesiredState(self, "routes"),
     services: new DesiredState(self, "services"),
     networkState: undefined,

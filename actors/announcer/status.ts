@@ -1,33 +1,41 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { PeersStatus } from "../peers/messages.ts"
+import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
 import { type Layer2Decision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { type IneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import { decideService, describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { type NodeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import {
-  type Announcement,
+  decideServiceAnnouncement,
+  describeCommonAnnouncementReason,
+  type AnnouncementVerdict,
+} from "../../decisions/announcement/service.ts"
+import {
+  type ServiceAnnouncement,
   type AnnouncementProtocol,
   listAnnouncedAddresses,
 } from "../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../decisions/announcement/withdrawal.ts"
-import { describeJoinBlocker } from "./joining.ts"
-import { decideLiveness } from "./members.ts"
+import { describeGossipJoinBlocker } from "./joining.ts"
+import { decideFastFailoverState } from "./members.ts"
 import type {
-  LivenessStatus,
+  FastFailoverStatus,
   ElectionPoliciesStatus,
-  ServiceStatus,
+  ServiceAnnouncementStatus,
   SpeakerMetrics,
   SpeakerStatus,
-  StatusQuery,
-  WitnessStatus,
+  SpeakerStatusQuery,
+  SplitBrainWitnessStatus,
 } from "./messages.ts"
 import { collectAnnouncements } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
 
 /** Builds the speaker's status, with one page of the Services that `query` selects. */
-export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, query: StatusQuery = {}): SpeakerStatus {
+export function buildSpeakerStatus(
+  state: AnnouncerState,
+  bgp: BgpPeeringStatus,
+  query: SpeakerStatusQuery = {},
+): SpeakerStatus {
   const { config, facts, configuration, layer2 } = state
   return omitUndefined({
     node: config.nodeName,
@@ -40,7 +48,7 @@ export function buildSpeakerStatus(state: AnnouncerState, bgp: PeersStatus, quer
       errors: configuration.errors,
     },
     gossip: buildGossipStatus(state),
-    missingToJoin: describeJoinBlocker(state),
+    missingToJoin: describeGossipJoinBlocker(state),
     interfaces: layer2.report?.interfaces ?? [],
     liveness: buildLivenessStatus(state),
     policies: buildPoliciesStatus(state),
@@ -67,9 +75,9 @@ function countServices({ facts }: AnnouncerState): SpeakerStatus["counts"] {
 
 function buildServicePage(
   { facts, view }: AnnouncerState,
-  query: StatusQuery,
+  query: SpeakerStatusQuery,
 ): Pick<SpeakerStatus, "services" | "continue"> {
-  const services: ServiceStatus[] = []
+  const services: ServiceAnnouncementStatus[] = []
   if (view === undefined || query.services === "none") return { services }
   const { service: only, continue: from = "" } = query
   let bytes = 0
@@ -80,7 +88,7 @@ function buildServicePage(
     // If no node won the election, evaluate all nodes instead of only the best-ranked ones, so that the status shows the cause.
     const shortlist =
       only === undefined && requested === undefined && decided.leader !== undefined ? decided.shortlist : undefined
-    const verdict = decideService(service, facts.endpoints.get(key), view, { shared, shortlist })
+    const verdict = decideServiceAnnouncement(service, facts.endpoints.get(key), view, { shared, shortlist })
     const status = buildServiceStatus(key, decided.announcement, verdict)
     bytes += JSON.stringify(status).length
     services.push(status)
@@ -88,11 +96,11 @@ function buildServicePage(
   return { services }
 }
 
-const findOwnIneligibleReason = ({ view, config }: AnnouncerState): IneligibleReason | undefined =>
-  view && findIneligibleReason(view, config.nodeName)
+const findOwnIneligibleReason = ({ view, config }: AnnouncerState): NodeIneligibleReason | undefined =>
+  view && findNodeIneligibleReason(view, config.nodeName)
 
-function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): LivenessStatus | undefined {
-  const liveness = decideLiveness(config, members)
+function buildLivenessStatus({ config, members, layer2 }: AnnouncerState): FastFailoverStatus | undefined {
+  const liveness = decideFastFailoverState(config, members)
   if (liveness === undefined) return undefined
   const reason = liveness === "on" ? undefined : liveness.off
   return omitUndefined({ state: liveness === "on" ? "on" : "off", reason, report: layer2.report?.liveness })
@@ -105,7 +113,7 @@ function buildPoliciesStatus({ view, sticky }: AnnouncerState): ElectionPolicies
   return omitUndefined({ state: election.kind, reason, claims: sticky.claiming?.claims.length ?? 0 })
 }
 
-function buildWitnessStatus({ config, witness }: AnnouncerState): WitnessStatus | undefined {
+function buildWitnessStatus({ config, witness }: AnnouncerState): SplitBrainWitnessStatus | undefined {
   if (config.witness === undefined || witness.report === undefined) return undefined
   const { kind: _, ...report } = witness.report
   return { ...report, onSplit: config.witness.onSplit, yielded: [...witness.yielded] }
@@ -130,14 +138,14 @@ function buildGossipStatus({ config, members }: AnnouncerState): SpeakerStatus["
 
 function buildServiceStatus(
   key: ServiceKey,
-  announcement: Announcement | undefined,
-  verdict: ServiceVerdict,
-): ServiceStatus {
+  announcement: ServiceAnnouncement | undefined,
+  verdict: AnnouncementVerdict,
+): ServiceAnnouncementStatus {
   const { decision, reasons } = verdict
-  const common = { key, reasons: reasons.map(describeServiceReason), verdict }
+  const common = { key, reasons: reasons.map(describeCommonAnnouncementReason), verdict }
   if (decision.kind !== "considered") {
     const withheld = decision.kind === "stopped" ? decision.reason : undefined
-    const neither: ServiceStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
+    const neither: ServiceAnnouncementStatus["bgp"] = omitUndefined({ announced: false, withheld, reasons: [] })
     return { ...common, ips: [], bgp: neither, layer2: neither }
   }
   const { pool, ips, bgp, layer2 } = decision
@@ -164,7 +172,7 @@ const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): Withdrawal
   decision.kind === "withhold" ? decision.reason : undefined
 
 /** Collects the values of the speaker's metrics. */
-export function collectSpeakerMetrics(state: AnnouncerState, bgp: PeersStatus): SpeakerMetrics {
+export function collectSpeakerMetrics(state: AnnouncerState, bgp: BgpPeeringStatus): SpeakerMetrics {
   const announced: { service: ServiceKey; protocol: AnnouncementProtocol; ip: string }[] = []
   const { config, facts, configuration, drain, layer2 } = state
   for (const [service, announcement] of collectAnnouncements(facts.records)) {

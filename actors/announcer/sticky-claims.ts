@@ -1,31 +1,31 @@
-import { hashAddress, type NodeMetaClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashAddress, type StickyAddressClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { selectRelevantDownLinks } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
-import type { ServiceRecords } from "./facts.ts"
-import { findOwnershipChanges, type Layer2TableState } from "./layer2-table.ts"
-import type { KnownMembers } from "./members.ts"
+import type { AnnouncerServiceRecords } from "./facts.ts"
+import { createAddressOwnershipChecks, type Layer2TableState } from "./layer2-table.ts"
+import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /**
  * The state of the election policy `sticky`, which keeps an address on the node that answers for it. Each node publishes a
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
-export interface StickyClaims {
+export interface StickyElectionState {
   /**
    * The addresses that this node claims, and the timing of new claims. Undefined until the layer 2 address table is first
    * published.
    */
-  readonly claiming: StickyClaimState | undefined
+  readonly claiming: StickyAddressClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
-export const initialStickyClaims: StickyClaims = { claiming: undefined, nodeMeta: undefined }
+export const initialStickyElectionState: StickyElectionState = { claiming: undefined, nodeMeta: undefined }
 
 /** An address that this node answers for and that uses the election policy `sticky`, which keeps it on its current node. */
-export interface StickyAddress {
+export interface StickyElectionAddress {
   /** True if this node would also win the election if all nodes were alive and none had a `sticky` claim. */
   readonly isDefaultLeader: boolean
   /** True if this node has just taken the address over from a failed node. It then claims the address without the usual delay. */
@@ -33,9 +33,9 @@ export interface StickyAddress {
 }
 
 /** The addresses that this node claims under the election policy `sticky`, and the timing of new claims. */
-export interface StickyClaimState {
+export interface StickyAddressClaims {
   /** This node's claims to addresses, most important first, because the last ones are dropped if the gossip metadata is full. */
-  readonly claims: readonly NodeMetaClaim[]
+  readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
   /**
@@ -55,12 +55,12 @@ const maxEpoch = 65_535
  * Computes which addresses this node claims under the election policy `sticky`. A new claim gets a higher epoch (sequence
  * number) than all known claims to the address. After a partition, the node that took the address over therefore keeps it.
  */
-export function advanceStickyClaims(
-  before: Pick<StickyClaimState, "claims" | "sinceMs">,
-  held: ReadonlyMap<Ip, StickyAddress>,
+export function claimHeldStickyAddresses(
+  before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
+  held: ReadonlyMap<Ip, StickyElectionAddress>,
   getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
-): StickyClaimState {
+): StickyAddressClaims {
   const claimed = new Map(before.claims.map(({ address, epoch }) => [address, epoch]))
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
@@ -95,13 +95,13 @@ export function advanceStickyClaims(
  * The delay before this node publishes its claim (election policy `sticky`) to an address that it took over. It batches several
  * take-overs into one gossip update.
  */
-export const takeoverClaimDelayMs = 10
+export const addressTakeoverClaimDelayMs = 10
 
 /** The inputs for computing which addresses this node claims under the election policy `sticky`. */
-export interface StickyClaimInput {
+export interface StickyElectionClaimInput {
   readonly nodeName: string
-  readonly records: ServiceRecords
-  readonly members: Pick<KnownMembers, "byName" | "membership">
+  readonly records: AnnouncerServiceRecords
+  readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2TableState
   /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
@@ -111,11 +111,11 @@ export interface StickyClaimInput {
  * Computes the address claims that this node publishes in gossip for the election policy `sticky`. Elections use only published
  * claims, even this node's own, so that all speakers have the same input.
  */
-export function computeStickyClaims(
-  before: StickyClaimState | undefined,
-  facts: StickyClaimInput,
+export function computeStickyElectionClaims(
+  before: StickyAddressClaims | undefined,
+  facts: StickyElectionClaimInput,
   nowMs: number,
-): StickyClaimState {
+): StickyAddressClaims {
   const { nodeName, members } = facts
   const epochs = new Map<number, number>()
   for (const { name, nodeMeta } of members.byName.values()) {
@@ -126,7 +126,7 @@ export function computeStickyClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(facts, nowMs)
-  return advanceStickyClaims({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return claimHeldStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /**
@@ -134,9 +134,9 @@ export function computeStickyClaims(
  * gossip.
  */
 const getOwnClaims = (
-  claiming: StickyClaimState | undefined,
+  claiming: StickyAddressClaims | undefined,
   nodeName: string,
-  { byName, membership }: StickyClaimInput["members"],
+  { byName, membership }: StickyElectionClaimInput["members"],
 ): NodeMeta["claims"] =>
   claiming?.claims ??
   byName.get(nodeName)?.nodeMeta?.claims ??
@@ -147,12 +147,12 @@ const getOwnClaims = (
  * usable interface.
  */
 function findHeldAddresses(
-  { records, layer2, yieldedToWitness }: StickyClaimInput,
+  { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
   nowMs: number,
-): ReadonlyMap<Ip, StickyAddress> {
-  const held = new Map<Ip, StickyAddress>()
+): ReadonlyMap<Ip, StickyElectionAddress> {
+  const held = new Map<Ip, StickyElectionAddress>()
   if (layer2.report?.macs?.length === 0) return held
-  const { isJustTaken, isYielded } = findOwnershipChanges(layer2, nowMs)
+  const { isJustTaken, isYielded } = createAddressOwnershipChecks(layer2, nowMs)
   for (const { decided } of records.values()) {
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
@@ -167,10 +167,10 @@ function findHeldAddresses(
 }
 
 /** Builds this node's gossip metadata. Returns undefined if it publishes none, or if the inputs are not known yet. */
-export function buildOwnNodeMeta(
-  { claiming }: StickyClaims,
+export function buildOwnGossipMetadata(
+  { claiming }: StickyElectionState,
   config: Pick<AnnouncerConfig, "nodeName" | "gossip" | "livenessConfig">,
-  members: StickyClaimInput["members"],
+  members: StickyElectionClaimInput["members"],
   report: Layer2Report | undefined,
   isDrained: boolean,
   view: ClusterView | undefined,

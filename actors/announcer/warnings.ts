@@ -1,29 +1,31 @@
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   describeIneligibleReason,
   isReasonIgnoredByMetallb,
-  type IneligibleReason,
+  type NodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
 /** A warning or error to log about a Service's announcement decision. Where MetalLB logs the same problem, its text is used. */
-export interface VerdictWarning {
+export interface AnnouncementWarning {
   readonly level: "warn" | "error"
   readonly message: string
   readonly fields: Readonly<Record<string, string>>
 }
 
 /** Returns the warnings and errors to log for a Service's announcement decision. */
-export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): readonly VerdictWarning[] {
-  const warnings: VerdictWarning[] = []
-  const addWarning = (level: VerdictWarning["level"], message: string, fields: VerdictWarning["fields"]) =>
+export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerdict): readonly AnnouncementWarning[] {
+  const warnings: AnnouncementWarning[] = []
+  const addWarning = (level: AnnouncementWarning["level"], message: string, fields: AnnouncementWarning["fields"]) =>
     void warnings.push({ level, message, fields })
   for (const reason of reasons) {
     if (reason.rule === "invalid-address") {
-      addWarning("error", "invalid IP allocated by controller", { error: describeServiceReason(reason) })
+      addWarning("error", "invalid IP allocated by controller", { error: describeCommonAnnouncementReason(reason) })
     } else if (reason.rule === "address-not-allowed") {
-      addWarning("error", "IP allocated by controller not allowed by config", { error: describeServiceReason(reason) })
+      addWarning("error", "IP allocated by controller not allowed by config", {
+        error: describeCommonAnnouncementReason(reason),
+      })
     }
   }
   if (decision.kind !== "considered") return warnings
@@ -52,7 +54,7 @@ export function findVerdictWarnings({ decision, reasons }: ServiceVerdict): read
   return warnings
 }
 
-const metallbReasons: Readonly<Partial<Record<IneligibleReason, string>>> = {
+const metallbReasons: Readonly<Partial<Record<NodeIneligibleReason, string>>> = {
   "network-unavailable": "speaker's node has NodeNetworkUnavailable condition",
   "exclude-label": "speaker's node has labeled 'node.kubernetes.io/exclude-from-external-load-balancers'",
 }

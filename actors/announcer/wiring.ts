@@ -2,15 +2,15 @@ import type { GossipCommand } from "../../cluster/messages.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { ResyncRequest } from "../../supervision/desired-state.ts"
+import type { DesiredStateResyncRequest } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import type { Layer2Command, Layer2Table } from "../layer2/messages.ts"
-import type { PeersCommand } from "../peers/messages.ts"
-import type { ReportsCommand } from "../reports/messages.ts"
-import type { WitnessConnection } from "./yield-to-witness.ts"
+import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
+import type { PeersActorCommand } from "../peers/messages.ts"
+import type { SpeakerReportsCommand } from "../reports/messages.ts"
+import type { SplitBrainWitnessConnection } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
-import type { DecisionResult } from "./service.ts"
+import type { AnnouncementDecisionResult } from "./service.ts"
 
 /** The announcer's settings, and the actors that it sends to. */
 export interface AnnouncerConfig {
@@ -19,24 +19,30 @@ export interface AnnouncerConfig {
   /** The gossip actor. Absent if gossip is off; every node of the cluster is then a candidate. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly peers: ActorRef<PeersCommand>
-  readonly reports: ActorRef<ReportsCommand>
+  readonly peers: ActorRef<PeersActorCommand>
+  readonly reports: ActorRef<SpeakerReportsCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */
-  readonly stateHolder: ActorRef<{ readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2Table>
+  readonly stateHolder: ActorRef<
+    { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot } | Layer2AddressTableUpdate
+  >
   /** The BGP backend. Absent for native BGP. */
   readonly mode?: "frr" | "frr-k8s"
   readonly loadBalancerClass?: string
   readonly ignoreExcludeLoadBalancer?: boolean
   /** The connection to the witness, an external store that detects split brains. Absent if none is configured. */
-  readonly witness?: WitnessConnection
+  readonly witness?: SplitBrainWitnessConnection
   /** The settings of fast fail-over and conflict detection. Absent if both are off. */
   readonly livenessConfig?: { readonly liveness: boolean; readonly conflictPolicy: "defend" | "cease" }
 }
 
 /** All messages of the announcer, including those from its children and timers. */
-export type AnnouncerMessage = AnnouncerCommand | DecisionResult | ResyncRequest | InternalMessage
+export type AnnouncerMessage =
+  | AnnouncerCommand
+  | AnnouncementDecisionResult
+  | DesiredStateResyncRequest
+  | InternalMessage
 type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A Service's new endpoints are now old enough to be used in elections. */

@@ -1,16 +1,16 @@
-import type { Member } from "../../cluster/messages.ts"
-import type { WitnessCommand, WitnessReport } from "../../cluster/witness/messages.ts"
+import type { GossipMember } from "../../cluster/messages.ts"
+import type { SplitBrainWitnessCommand, SplitBrainWitnessReport } from "../../cluster/witness/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { selectAddressesToYield, type SplitBrainAction, splitBrainYieldDelayMs } from "./yield-to-witness.ts"
+import { selectSplitBrainAddressesToYield, type SplitBrainAction, splitBrainYieldDelayMs } from "./yield-to-witness.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 
 /**
  * The last exchange with the witness (the external store that detects split brains), and the addresses that this node
  * yields as a result.
  */
-export interface WitnessSyncState {
-  readonly report: WitnessReport | undefined
-  readonly lastSent: WitnessCommand | undefined
+export interface SplitBrainWitnessSyncState {
+  readonly report: SplitBrainWitnessReport | undefined
+  readonly lastSent: SplitBrainWitnessCommand | undefined
   /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
   readonly yielded: ReadonlySet<string>
   /**
@@ -20,7 +20,7 @@ export interface WitnessSyncState {
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 
-export const initialWitnessSyncState: WitnessSyncState = {
+export const initialSplitBrainWitnessSync: SplitBrainWitnessSyncState = {
   report: undefined,
   lastSent: undefined,
   yielded: new Set(),
@@ -31,11 +31,15 @@ export const initialWitnessSyncState: WitnessSyncState = {
  * Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim. An unchanged set
  * remains the same object. `dueMs` is the time of the next check, or infinity if none is needed.
  */
-export function withWitnessYields(
-  witness: WitnessSyncState,
-  by: { readonly self: string; readonly onSplit: SplitBrainAction; readonly members: ReadonlyMap<string, Member> },
+export function withSplitBrainYields(
+  witness: SplitBrainWitnessSyncState,
+  by: {
+    readonly self: string
+    readonly onSplit: SplitBrainAction
+    readonly members: ReadonlyMap<string, GossipMember>
+  },
   nowMs: number,
-): { readonly next: WitnessSyncState; readonly dueMs: number } {
+): { readonly next: SplitBrainWitnessSyncState; readonly dueMs: number } {
   const conflicts = witness.report?.conflicts ?? []
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
@@ -44,7 +48,7 @@ export function withWitnessYields(
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
   }
-  const yielded = selectAddressesToYield(witness.yielded, conflicts, {
+  const yielded = selectSplitBrainAddressesToYield(witness.yielded, conflicts, {
     self: by.self,
     onSplit: by.onSplit,
     getAliveMs({ ip, node }) {
@@ -60,7 +64,11 @@ export function withWitnessYields(
 }
 
 /** Logs the addresses that this node stops or resumes announcing because of a claim at the split-brain witness. */
-export function logWitnessYields(before: WitnessSyncState, { yielded, report }: WitnessSyncState, log: Log): void {
+export function logSplitBrainYields(
+  before: SplitBrainWitnessSyncState,
+  { yielded, report }: SplitBrainWitnessSyncState,
+  log: Log,
+): void {
   for (const ip of yielded.difference(before.yielded)) {
     const { node, epoch } = report?.conflicts.find((conflict) => conflict.ip === ip) ?? {}
     log.warn("no longer announcing the address, because the split-brain witness shows a newer claim by another node", {
@@ -82,10 +90,10 @@ export function logWitnessYields(before: WitnessSyncState, { yielded, report }: 
  * Builds the message that tells the split-brain witness which addresses this node announces. Returns undefined until the layer
  * 2 address table is published.
  */
-export function buildWitnessCommand(
-  witness: WitnessSyncState,
+export function buildSplitBrainWitnessCommand(
+  witness: SplitBrainWitnessSyncState,
   { table, report }: Layer2TableState,
-): WitnessCommand | undefined {
+): SplitBrainWitnessCommand | undefined {
   if (!table.isPublished) return undefined
   const macs = report?.macs ?? []
   const yielded = new Set(report?.liveness?.yielded)

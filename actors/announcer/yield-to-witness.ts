@@ -1,5 +1,5 @@
-import { outranksClaim } from "../../cluster/witness/claims.ts"
-import type { WitnessCommand, WitnessConflict } from "../../cluster/witness/messages.ts"
+import { outranksAddressClaim } from "../../cluster/witness/claims.ts"
+import type { SplitBrainWitnessCommand, SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
@@ -13,8 +13,8 @@ export type SplitBrainAction = "report" | "settle" | "fence"
 export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
 /** The actor that talks to the split-brain witness (an external store), and what to do when it reports a split brain. */
-export interface WitnessConnection {
-  readonly ref: ActorRef<WitnessCommand>
+export interface SplitBrainWitnessConnection {
+  readonly ref: ActorRef<SplitBrainWitnessCommand>
   readonly onSplit: SplitBrainAction
 }
 
@@ -22,7 +22,7 @@ interface YieldContext {
   readonly self: string
   readonly onSplit: SplitBrainAction
   /** Returns how long the other node has been alive in gossip during the conflict, or undefined if it is not alive. */
-  readonly getAliveMs: (conflict: WitnessConflict) => number | undefined
+  readonly getAliveMs: (conflict: SplitBrainWitnessConflict) => number | undefined
 }
 
 /**
@@ -35,9 +35,9 @@ export const splitBrainYieldDelayMs = 20_000
  * Returns the addresses that this node must stop announcing, because the witness (the external store that detects split brains)
  * has a newer claim from another node.
  */
-export function selectAddressesToYield(
+export function selectSplitBrainAddressesToYield(
   before: ReadonlySet<string>,
-  conflicts: readonly WitnessConflict[],
+  conflicts: readonly SplitBrainWitnessConflict[],
   { self, onSplit, getAliveMs }: YieldContext,
 ): ReadonlySet<string> {
   const yielded = conflicts.filter((conflict) => {
@@ -46,7 +46,7 @@ export function selectAddressesToYield(
     const { ownEpoch } = conflict
     if (ownEpoch === undefined) return before.has(conflict.ip)
     const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainYieldDelayMs
-    return isDue && outranksClaim(conflict, { node: self, epoch: ownEpoch })
+    return isDue && outranksAddressClaim(conflict, { node: self, epoch: ownEpoch })
   })
   return new Set(yielded.map(({ ip }) => ip).sort())
 }

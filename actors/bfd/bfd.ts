@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context, Exit } from "../../supervision/actor.ts"
+import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
-import { syncReceiver, getControlSocketSpec } from "./sync-receiver.ts"
-import { zeroBfdCounters, sumCounters } from "./counters.ts"
-import { selectHopMode } from "./hops.ts"
+import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
+import { syncBfdReceiverWithSessions, getControlSocketSpec } from "./sync-receiver.ts"
+import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
+import { selectSingleOrMultihop } from "./hops.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
@@ -15,15 +15,15 @@ import {
 } from "./messages.ts"
 import { BfdReceiver } from "./receiver.ts"
 import { bfdSessionActor, type BfdSessionMessage, type BfdSessionEvent } from "./session.ts"
-import { buildUnstartedReport } from "./session-report.ts"
+import { buildUnstartedBfdSessionReport } from "./session-report.ts"
 import { maxBfdSessions } from "./settings.ts"
 
 /** Commands, plus the internal messages from session actors, timers and the kernel. */
-export type BfdMessage =
+export type BfdActorMessage =
   | BfdCommand
   | BfdSessionEvent
   | { readonly kind: "session-started"; readonly key: string }
-  | { readonly kind: "session-exited"; readonly key: string; readonly exit: Exit }
+  | { readonly kind: "session-exited"; readonly key: string; readonly exit: ActorExit }
   | { readonly kind: "links-changed" }
   | { readonly kind: "tick" }
   | { readonly kind: "publish" }
@@ -43,11 +43,11 @@ interface Entry {
   readonly previousCounters: BfdCounters
 }
 
-export interface BfdState {
+export interface BfdActorState {
   readonly receiver: BfdReceiver
   /** The network interfaces of this host. Undefined if they cannot be listed. */
   readonly links: readonly NetworkInterface[] | undefined
-  readonly stopWatching: Cancel | undefined
+  readonly stopWatching: CancelFunction | undefined
   readonly sessions: ReadonlyMap<string, Entry>
   readonly refused: number
   readonly subscribers: readonly ActorRef<BfdReport>[]
@@ -59,7 +59,7 @@ export interface BfdState {
   /** The callers that wait for the shutdown to complete. Once this is set, new sessions are ignored. */
   readonly shutdown?: readonly ActorRef<{ readonly kind: "shut-down" }>[]
 }
-type Self = Context<BfdMessage>
+type Self = Context<BfdActorMessage>
 
 /** Interval for reporting counters and for retrying sockets that failed to open. */
 const tickMs = 1000
@@ -70,7 +70,7 @@ const maxSubscribers = 8
  * Root actor of the BFD thread, with one child per session. It owns the shared receive sockets, and resends the desired
  * state to a restarted child.
  */
-export const bfdActor: Actor<unknown, BfdState, BfdMessage> = {
+export const bfdActor: Actor<unknown, BfdActorState, BfdActorMessage> = {
   kind: "bfd",
   supervision: {
     strategy: "one_for_one",
@@ -144,10 +144,10 @@ function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly 
   return undefined
 }
 
-function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], context: Self): BfdState {
+function setSessions(state: BfdActorState, desired: readonly DesiredBfdSession[], context: Self): BfdActorState {
   const byKey = new Map(desired.map((session) => [toBfdSessionKey(session), session]))
   context.environment.realTime?.(byKey.size > 0)
-  let next: BfdState = { ...state, refused: 0 }
+  let next: BfdActorState = { ...state, refused: 0 }
   for (const key of state.sessions.keys()) if (!byKey.has(key)) next = close(next, key, context)
   const sessions = new Map(next.sessions)
   let refused = 0
@@ -172,12 +172,14 @@ function setSessions(state: BfdState, desired: readonly DesiredBfdSession[], con
 const resolveHopMode = (
   known: Entry | undefined,
   requested: DesiredBfdSession,
-  { links }: BfdState,
+  { links }: BfdActorState,
 ): DesiredBfdSession =>
-  known?.report.state === "up" ? { ...requested, multihop: known.desired.multihop } : selectHopMode(requested, links)
+  known?.report.state === "up"
+    ? { ...requested, multihop: known.desired.multihop }
+    : selectSingleOrMultihop(requested, links)
 
 /** Reselects single-hop or multihop for sessions that are not Up, based on the current interface addresses. */
-function followLinks(state: BfdState, context: Self): BfdState {
+function followLinks(state: BfdActorState, context: Self): BfdActorState {
   const sessions = new Map(state.sessions)
   for (const [key, entry] of state.sessions) {
     const desired = resolveHopMode(entry, entry.desired, state)
@@ -205,7 +207,7 @@ function spawn(
     mailbox: { capacity: 256, overflow: "drop-oldest" },
     started: () => ({ kind: "session-started", key }),
   })
-  const report = buildUnstartedReport(desired, context.environment.clock.wallMs(), "starting")
+  const report = buildUnstartedBfdSessionReport(desired, context.environment.clock.wallMs(), "starting")
   return {
     ref,
     desired,
@@ -234,15 +236,15 @@ function pickDiscriminator(sessions: ReadonlyMap<string, Entry>, { environment }
   }
 }
 
-function updateReceiver(state: BfdState): BfdState {
-  syncReceiver(state.receiver, state.sessions.values())
+function updateReceiver(state: BfdActorState): BfdActorState {
+  syncBfdReceiverWithSessions(state.receiver, state.sessions.values())
   return state
 }
 
-function close(state: BfdState, key: string, context: Self): BfdState {
+function close(state: BfdActorState, key: string, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined || entry.isClosing) return state
-  const next: BfdState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
+  const next: BfdActorState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
   // A restarting actor has no socket, so it cannot send AdminDown.
   if (!entry.isAlive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
@@ -250,7 +252,7 @@ function close(state: BfdState, key: string, context: Self): BfdState {
 }
 
 /** Stops the actor of a closed session, unless the session is desired again. */
-function onClosed(state: BfdState, key: string, context: Self): BfdState {
+function onClosed(state: BfdActorState, key: string, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined || !entry.isClosing) return state
   context.unwatch(entry.ref)
@@ -261,7 +263,7 @@ function onClosed(state: BfdState, key: string, context: Self): BfdState {
 }
 
 /** Sends the desired state to a started or restarted session actor. */
-function onStarted(state: BfdState, key: string, context: Self): BfdState {
+function onStarted(state: BfdActorState, key: string, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   context.watch(entry.ref, (exit) => ({ kind: "session-exited", key, exit }))
@@ -271,25 +273,26 @@ function onStarted(state: BfdState, key: string, context: Self): BfdState {
 }
 
 /** Reports the session of a crashed actor as Down immediately. */
-function onExited(state: BfdState, key: string, exit: Exit, context: Self): BfdState {
+function onExited(state: BfdActorState, key: string, exit: ActorExit, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
   const nowMs = context.environment.clock.wallMs()
   const error = `session was restarted after a crash: ${exit.error ?? exit.reason}`
-  const previousCounters = was === "up" ? sumCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
+  const previousCounters =
+    was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })
-  const report = { ...buildUnstartedReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
+  const report = { ...buildUnstartedBfdSessionReport(entry.desired, nowMs, error), ...down, counters: previousCounters }
   const sessions = new Map(state.sessions).set(key, { ...entry, isAlive: false, report, previousCounters })
   return schedulePublish({ ...state, sessions }, context)
 }
 
 function onSessionReport(
-  state: BfdState,
+  state: BfdActorState,
   notice: Extract<BfdSessionEvent, { kind: "session" }>,
   context: Self,
-): BfdState {
+): BfdActorState {
   const entry = state.sessions.get(notice.key)
   if (entry === undefined) return state
   const { report, previousCounters } = entry
@@ -297,25 +300,29 @@ function onSessionReport(
   const whole: BfdSessionReport = omitUndefined({
     ...rest,
     lastDown,
-    counters: sumCounters(previousCounters, rest.counters),
+    counters: sumBfdCounters(previousCounters, rest.counters),
   })
   const sessions = new Map(state.sessions).set(notice.key, { ...entry, report: whole })
   return notice.isUrgent ? schedulePublish({ ...state, sessions }, context) : { ...state, sessions, isStale: true }
 }
 
-function shutDown(state: BfdState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: Self): BfdState {
-  let next: BfdState = { ...state, shutdown: [...(state.shutdown ?? []), replyTo] }
+function shutDown(
+  state: BfdActorState,
+  replyTo: ActorRef<{ readonly kind: "shut-down" }>,
+  context: Self,
+): BfdActorState {
+  let next: BfdActorState = { ...state, shutdown: [...(state.shutdown ?? []), replyTo] }
   for (const key of state.sessions.keys()) next = close(next, key, context)
   return replyIfShutDown(next, context)
 }
 
-function replyIfShutDown(state: BfdState, context: Self): BfdState {
+function replyIfShutDown(state: BfdActorState, context: Self): BfdActorState {
   if (state.shutdown === undefined || state.sessions.size > 0) return state
   for (const replyTo of state.shutdown) context.send(replyTo, { kind: "shut-down" })
   return { ...state, shutdown: [] }
 }
 
-function subscribe(state: BfdState, subscriber: ActorRef<BfdReport>, context: Self): BfdState {
+function subscribe(state: BfdActorState, subscriber: ActorRef<BfdReport>, context: Self): BfdActorState {
   const others = state.subscribers.filter((other) => !isSameRef(other, subscriber))
   context.watch(subscriber, () => ({ kind: "subscriber-exited", subscriber }))
   context.sendUrgent(subscriber, buildReport(state))
@@ -324,25 +331,25 @@ function subscribe(state: BfdState, subscriber: ActorRef<BfdReport>, context: Se
 
 const isSameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
-function tick(state: BfdState, context: Self): BfdState {
+function tick(state: BfdActorState, context: Self): BfdActorState {
   const next = updateReceiver(followLinks(state, context))
   return state.isStale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
 /** Schedules a report behind the messages that are already in the mailbox, so that one report covers all their changes. */
-function schedulePublish(state: BfdState, context: Self): BfdState {
+function schedulePublish(state: BfdActorState, context: Self): BfdActorState {
   if (!state.isPublishScheduled) context.send(context.self, { kind: "publish" })
   return { ...state, isPublishScheduled: true }
 }
 
 /** Sends a report to all subscribers. Every report is sent as an urgent message, so that no report overtakes another. */
-function publish(state: BfdState, context: Self): BfdState {
+function publish(state: BfdActorState, context: Self): BfdActorState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)
   return { ...state, isStale: false, isPublishScheduled: false, droppedReported: state.receiver.droppedTotal }
 }
 
-function buildReport({ sessions, receiver, refused }: BfdState): BfdReport {
+function buildReport({ sessions, receiver, refused }: BfdActorState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, isClosing, desired } of sessions.values()) {
     const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined

@@ -12,13 +12,13 @@ export const zeroBfdCounters: BfdCounters = {
   sendErrors: 0,
 }
 
-export const incrementCounters = (counters: BfdCounters, ...names: readonly (keyof BfdCounters)[]): BfdCounters => {
+export const incrementBfdCounters = (counters: BfdCounters, ...names: readonly (keyof BfdCounters)[]): BfdCounters => {
   const next = { ...counters }
   for (const name of names) next[name]++
   return next
 }
 
-export const sumCounters = (a: BfdCounters, b: BfdCounters): BfdCounters => ({
+export const sumBfdCounters = (a: BfdCounters, b: BfdCounters): BfdCounters => ({
   controlPacketInput: a.controlPacketInput + b.controlPacketInput,
   controlPacketOutput: a.controlPacketOutput + b.controlPacketOutput,
   echoPacketInput: a.echoPacketInput + b.echoPacketInput,

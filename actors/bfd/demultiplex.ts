@@ -2,7 +2,7 @@ import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
 import type { DatagramMetadata } from "../../supervision/environment.ts"
 
 /** The fields by which a packet is matched to a session. */
-export interface DemuxEntry<Owner> {
+export interface BfdSessionLookupEntry<Owner> {
   readonly owner: Owner
   readonly discriminator: number
   readonly peer: string
@@ -13,14 +13,16 @@ export interface DemuxEntry<Owner> {
   readonly minimumTtl: number
 }
 
-export interface DemuxTable<Owner> {
-  readonly byDiscriminator: ReadonlyMap<number, DemuxEntry<Owner>>
-  readonly byPeer: ReadonlyMap<string, readonly DemuxEntry<Owner>[]>
+export interface BfdSessionLookupTable<Owner> {
+  readonly byDiscriminator: ReadonlyMap<number, BfdSessionLookupEntry<Owner>>
+  readonly byPeer: ReadonlyMap<string, readonly BfdSessionLookupEntry<Owner>[]>
 }
 
 export type BfdDropReason = BfdDecodeError["kind"] | "ttl" | "no-session"
 
-export const buildDemuxTable = <Owner>(targets: readonly DemuxEntry<Owner>[]): DemuxTable<Owner> => ({
+export const buildBfdSessionLookupTable = <Owner>(
+  targets: readonly BfdSessionLookupEntry<Owner>[],
+): BfdSessionLookupTable<Owner> => ({
   byDiscriminator: new Map(targets.map((target) => [target.discriminator, target])),
   byPeer: Map.groupBy(targets, ({ peer }) => peer),
 })
@@ -39,11 +41,11 @@ export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> 
  * interface if that is 0 (RFC 5880 §6.3, RFC 5881 §3, RFC 5883 §4). Requires TTL 255 for single-hop (RFC 5881 §5), and
  * the profile's minimum for multihop (RFC 5883 §5).
  */
-export function demultiplex<Owner>(
-  directory: DemuxTable<Owner>,
+export function findSessionForBfdPacket<Owner>(
+  directory: BfdSessionLookupTable<Owner>,
   packet: BfdPacket,
   envelope: BfdPacketInfo,
-): DemuxEntry<Owner> | BfdDropReason {
+): BfdSessionLookupEntry<Owner> | BfdDropReason {
   if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
   // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
   // with our old discriminator, so a restarted passive session would never come up. Such packets are therefore matched by
@@ -61,12 +63,18 @@ export function demultiplex<Owner>(
  * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined if a single-hop BFD peer sent the
  * packet.
  */
-export function checkEcho(directory: DemuxTable<unknown>, envelope: BfdPacketInfo): BfdDropReason | undefined {
+export function findEchoDropReason(
+  directory: BfdSessionLookupTable<unknown>,
+  envelope: BfdPacketInfo,
+): BfdDropReason | undefined {
   if (envelope.ttl !== 255) return "ttl"
   return findByAddress(directory, envelope) === undefined ? "no-session" : undefined
 }
 
-function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: BfdPacketInfo): DemuxEntry<Owner> | undefined {
+function findByAddress<Owner>(
+  { byPeer }: BfdSessionLookupTable<Owner>,
+  envelope: BfdPacketInfo,
+): BfdSessionLookupEntry<Owner> | undefined {
   const candidates = (byPeer.get(envelope.from) ?? []).filter(
     (target) =>
       target.multihop === envelope.multihop &&
@@ -74,10 +82,10 @@ function findByAddress<Owner>({ byPeer }: DemuxTable<Owner>, envelope: BfdPacket
       matchesInterface(target, envelope),
   )
   // If several sessions match, prefer one that is bound to an interface, a local address or both.
-  const countBindings = ({ interface: device, local }: DemuxEntry<Owner>) =>
+  const countBindings = ({ interface: device, local }: BfdSessionLookupEntry<Owner>) =>
     Number(device !== undefined) + Number(local !== undefined)
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }
 
-const matchesInterface = (target: DemuxEntry<unknown>, envelope: BfdPacketInfo): boolean =>
+const matchesInterface = (target: BfdSessionLookupEntry<unknown>, envelope: BfdPacketInfo): boolean =>
   target.vrf === envelope.vrf && (target.interface === undefined || target.interface === envelope.interface)

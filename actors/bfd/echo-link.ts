@@ -1,9 +1,9 @@
-import { encodeEcho, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
+import { encodeBfdEchoFrame, decodeBfdFrame } from "../../protocols/bfd/echo.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { PacketSocket, Environment } from "../../supervision/environment.ts"
+import type { PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
 
-export interface EchoBinding {
+export interface BfdEchoSenderConfig {
   readonly peer: Ip
   readonly own: Ip
   readonly interfaceIndex: number
@@ -12,32 +12,32 @@ export interface EchoBinding {
 }
 
 /** Sends Echo packets to one neighbor. It learns the neighbor's MAC address from Control packets instead of ARP. */
-export class EchoLink {
-  readonly place: EchoBinding
-  /** True if the network interface was deleted. This `EchoLink` then cannot send any more. */
+export class BfdEchoSender {
+  readonly place: BfdEchoSenderConfig
+  /** True if the network interface was deleted. This `BfdEchoSender` then cannot send any more. */
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket
   #neighbourMac: Uint8Array | undefined
 
-  private constructor(place: EchoBinding, ownMac: Uint8Array, socket: PacketSocket) {
+  private constructor(place: BfdEchoSenderConfig, ownMac: Uint8Array, socket: PacketSocket) {
     this.place = place
     this.#ownMac = ownMac
     this.#socket = socket
   }
 
   static open(
-    environment: Environment,
-    place: EchoBinding,
+    environment: ActorEnvironment,
+    place: BfdEchoSenderConfig,
     returned: (sequence: number) => void,
-  ): Result<EchoLink, string> {
+  ): Result<BfdEchoSender, string> {
     if (getIpFamily(place.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
     const link = links.value.find(({ index }) => index === place.interfaceIndex)
     if (link?.mac.length !== 6)
       return err(`interface ${link?.name ?? place.interfaceIndex} is not an Ethernet interface`)
-    let created: EchoLink | undefined
+    let created: BfdEchoSender | undefined
     const socket = environment.packets.open(
       { interfaceIndex: place.interfaceIndex, frames: "bfd" },
       {
@@ -48,7 +48,7 @@ export class EchoLink {
       },
     )
     if (!socket.ok) return err(socket.error.message)
-    created = new EchoLink(place, link.mac, socket.value)
+    created = new BfdEchoSender(place, link.mac, socket.value)
     return ok(created)
   }
 
@@ -57,7 +57,7 @@ export class EchoLink {
     const { own, sourcePort, discriminator } = this.place
     if (this.#neighbourMac === undefined || this.lost) return false
     const path = { ownMac: this.#ownMac, neighbourMac: this.#neighbourMac, own, sourcePort }
-    return this.#socket.send(encodeEcho(path, { discriminator, sequence })).ok
+    return this.#socket.send(encodeBfdEchoFrame(path, { discriminator, sequence })).ok
   }
 
   close(): void {

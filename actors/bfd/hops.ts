@@ -9,7 +9,10 @@ type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses
  * Selects single-hop (RFC 5881) if the peer is in a connected subnet of its VRF, and multihop (RFC 5883) otherwise, as
  * FRR does for iBGP. Changes nothing without `multihopOffLink` or `links`.
  */
-export function selectHopMode(desired: DesiredBfdSession, links: readonly Link[] | undefined): DesiredBfdSession {
+export function selectSingleOrMultihop(
+  desired: DesiredBfdSession,
+  links: readonly Link[] | undefined,
+): DesiredBfdSession {
   if (desired.multihopOffLink !== true || links === undefined) return desired
   const names = new Map<number | undefined, string>(links.map(({ index, name }) => [index, name]))
   const inVrf = links.filter(({ masterIndex }) => names.get(masterIndex) === desired.vrf)

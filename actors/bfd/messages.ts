@@ -1,5 +1,5 @@
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import type { State } from "../../protocols/bfd/packet.ts"
+import type { BfdSessionState } from "../../protocols/bfd/packet.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /** Commands for the BFD thread. */
@@ -78,7 +78,7 @@ export interface BfdReport {
 /** The state of one BFD session. */
 export interface BfdSessionReport extends BfdSessionId {
   readonly key: string
-  readonly state: State
+  readonly state: BfdSessionState
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
   /** Human-readable reason for the state. */
@@ -87,7 +87,7 @@ export interface BfdSessionReport extends BfdSessionId {
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly localDiscriminator: number
   /** The values from the peer's last packet. Absent if none arrived within the detection time. */
-  readonly remote?: BfdRemoteReport
+  readonly remote?: BfdRemoteStateReport
   /** Negotiated transmit interval, without jitter. */
   readonly transmitIntervalMs: number
   /** The negotiated detection time. Absent if no packet from the peer arrived within that time. */
@@ -96,10 +96,10 @@ export interface BfdSessionReport extends BfdSessionId {
   readonly counters: BfdCounters
 }
 
-export interface BfdRemoteReport {
+export interface BfdRemoteStateReport {
   readonly discriminator: number
   /** The peer's session state. `admin-down` does not indicate a path failure (RFC 5882 §4.2). */
-  readonly state: State
+  readonly state: BfdSessionState
   readonly diagnostic: string
   readonly detectMultiplier: number
   /** The peer's transmit interval. It and the following intervals are in milliseconds. */

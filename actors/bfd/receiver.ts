@@ -1,23 +1,23 @@
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { decode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Family } from "../../protocols/ip.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type {
   DatagramMetadata,
-  DatagramBinding,
+  DatagramBindOptions,
   DatagramSocket,
   Endpoint,
-  Environment,
+  ActorEnvironment,
 } from "../../supervision/environment.ts"
 import {
-  checkEcho,
-  type DemuxTable,
-  buildDemuxTable,
+  findEchoDropReason,
+  type BfdSessionLookupTable,
+  buildBfdSessionLookupTable,
   type BfdDropReason,
-  demultiplex,
-  type DemuxEntry,
+  findSessionForBfdPacket,
+  type BfdSessionLookupEntry,
 } from "./demultiplex.ts"
 
 /** A received Control packet, as delivered to its session actor. */
@@ -30,8 +30,8 @@ export interface ReceivedControlPacket {
 }
 
 /** Describes a UDP socket that receives packets for all BFD sessions with the same IP family, hop mode and VRF. */
-export interface ReceiveSocketSpec {
-  readonly family: Family
+export interface BfdReceiveSocketSpec {
+  readonly family: IpFamily
   readonly multihop: boolean
   readonly vrf?: string
   /** True if the socket receives Echo packets instead of Control packets. */
@@ -48,27 +48,27 @@ export class BfdReceiver {
   droppedTotal = 0
   /** Interface names by index. */
   interfaces: ReadonlyMap<number, string> = new Map()
-  readonly #environment: Environment
+  readonly #environment: ActorEnvironment
   readonly #log: Log
   readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
-  #directory: DemuxTable<Owner> = buildDemuxTable<Owner>([])
+  #directory: BfdSessionLookupTable<Owner> = buildBfdSessionLookupTable<Owner>([])
   /** The open sockets. `device` is the index that the VRF's device had when the socket was bound to it. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
   readonly #openErrors = new Map<string, string>()
   #shared = false
 
-  constructor(environment: Environment, log: Log, deliver: (to: Owner, received: ReceivedControlPacket) => void) {
+  constructor(environment: ActorEnvironment, log: Log, deliver: (to: Owner, received: ReceivedControlPacket) => void) {
     this.#environment = environment
     this.#log = log
     this.#deliver = deliver
   }
 
-  set targets(targets: readonly DemuxEntry<Owner>[]) {
-    this.#directory = buildDemuxTable(targets)
+  set targets(targets: readonly BfdSessionLookupEntry<Owner>[]) {
+    this.#directory = buildBfdSessionLookupTable(targets)
   }
 
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
-  listen(needed: readonly ReceiveSocketSpec[]): void {
+  listen(needed: readonly BfdReceiveSocketSpec[]): void {
     const byKey = new Map(needed.map((which) => [toSocketKey(which), which]))
     // If other VRFs have sockets too, all sockets must allow port sharing, because they bind the same UDP port.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
@@ -85,7 +85,7 @@ export class BfdReceiver {
   }
 
   /** Returns the error from opening this socket, or undefined if it is open. */
-  error(which: ReceiveSocketSpec): string | undefined {
+  error(which: BfdReceiveSocketSpec): string | undefined {
     return this.#openErrors.get(toSocketKey(which))
   }
 
@@ -93,13 +93,13 @@ export class BfdReceiver {
     this.listen([])
   }
 
-  #getDeviceIndex({ vrf }: ReceiveSocketSpec): number | undefined {
+  #getDeviceIndex({ vrf }: BfdReceiveSocketSpec): number | undefined {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
-  #open(key: string, which: ReceiveSocketSpec): void {
+  #open(key: string, which: BfdReceiveSocketSpec): void {
     const { family, multihop, vrf, isEcho } = which
-    const at: DatagramBinding = omitUndefined({
+    const at: DatagramBindOptions = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
       port: isEcho ? bfdPorts.echo : multihop ? bfdPorts.multihop : bfdPorts.singleHop,
       // Echo packets are sent back with TTL 254, as if a router had forwarded them. Only packets with TTL 255 are sent back, so
@@ -124,20 +124,20 @@ export class BfdReceiver {
     this.#openErrors.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: ReceiveSocketSpec): void {
+  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: BfdReceiveSocketSpec): void {
     const { multihop, vrf } = which
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (which.isEcho) {
       // The kernel forwards Echo packets that a router addresses to itself (RFC 5881 §4). FRR addresses its IPv6 ones
       // to the peer instead, and expects the peer's daemon to return them.
-      const reason = checkEcho(this.#directory, envelope)
+      const reason = findEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(which))?.socket.send(bytes, from, interfaceIndex)
     }
     const packet = decode(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)
-    const found = demultiplex(this.#directory, packet.value, envelope)
+    const found = findSessionForBfdPacket(this.#directory, packet.value, envelope)
     if (typeof found === "string") return this.#drop(found)
     this.#deliver(found.owner, { kind: "packet", packet: packet.value, to, interfaceIndex })
   }
@@ -148,5 +148,5 @@ export class BfdReceiver {
   }
 }
 
-const toSocketKey = ({ family, multihop, vrf, isEcho }: ReceiveSocketSpec): string =>
+const toSocketKey = ({ family, multihop, vrf, isEcho }: BfdReceiveSocketSpec): string =>
   `${family}${isEcho ? " echo" : ""}${multihop ? " multihop" : ""}${vrf === undefined ? "" : ` vrf ${vrf}`}`

@@ -1,5 +1,5 @@
-import { describeDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
-import type { RemoteState, Session } from "../../protocols/bfd/state.ts"
+import { describeBfdDiagnostic, bfdDiagnostics } from "../../protocols/bfd/iana.ts"
+import type { BfdRemoteState, BfdSession } from "../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs, computeTransmitIntervalUs } from "../../protocols/bfd/timing.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { zeroBfdCounters } from "./counters.ts"
@@ -8,12 +8,12 @@ import {
   toBfdSessionKey,
   type BfdSessionReport,
   type DesiredBfdSession,
-  type BfdRemoteReport,
+  type BfdRemoteStateReport,
 } from "./messages.ts"
 
 export interface BfdReportInput {
   readonly desired: DesiredBfdSession
-  readonly session?: Session
+  readonly session?: BfdSession
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
   readonly counters: BfdCounters
@@ -56,32 +56,35 @@ export function buildBfdSessionReport({
 }
 
 /** Builds the report of a BFD session whose actor has not started yet. */
-export const buildUnstartedReport = (desired: DesiredBfdSession, sinceMs: number, error: string): BfdSessionReport =>
-  buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
+export const buildUnstartedBfdSessionReport = (
+  desired: DesiredBfdSession,
+  sinceMs: number,
+  error: string,
+): BfdSessionReport => buildBfdSessionReport({ desired, sinceMs, counters: zeroBfdCounters, error })
 
-const buildRemoteReport = (remote: RemoteState): BfdRemoteReport => ({
+const buildRemoteReport = (remote: BfdRemoteState): BfdRemoteStateReport => ({
   discriminator: remote.discriminator,
   state: remote.state,
-  diagnostic: describeDiagnostic(remote.diagnostic),
+  diagnostic: describeBfdDiagnostic(remote.diagnostic),
   detectMultiplier: remote.detectMultiplier,
   transmitInterval: remote.desiredMinTxUs / 1000,
   receiveInterval: remote.requiredMinRxUs / 1000,
   echoInterval: remote.requiredMinEchoRxUs / 1000,
 })
 
-function getEchoState({ settings, echo }: Session): BfdSessionReport["echo"] {
+function getEchoState({ settings, echo }: BfdSession): BfdSessionReport["echo"] {
   if (settings.echoIntervalUs === undefined) return "off"
   return echo.isActive ? "active" : "waiting"
 }
 
 /** Returns a human-readable reason for the session's state. */
-export function describeBfdState({ state, diagnostic: code, remote, settings }: Session): string {
-  if (state === "admin-down" || state === "up") return describeDiagnostic(code)
+export function describeBfdState({ state, diagnostic: code, remote, settings }: BfdSession): string {
+  if (state === "admin-down" || state === "up") return describeBfdDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
   if (code === bfdDiagnostics.neighbourSignaledDown && remote !== undefined) {
-    return `${describeDiagnostic(code)}, its diagnostic: ${describeDiagnostic(remote.diagnostic)}`
+    return `${describeBfdDiagnostic(code)}, its diagnostic: ${describeBfdDiagnostic(remote.diagnostic)}`
   }
-  if (code !== bfdDiagnostics.none) return describeDiagnostic(code)
+  if (code !== bfdDiagnostics.none) return describeBfdDiagnostic(code)
   if (remote !== undefined) return "the peer has not acknowledged our packets yet"
   return settings.passive
     ? "the session is passive and waits for the peer's first packet"
@@ -89,7 +92,7 @@ export function describeBfdState({ state, diagnostic: code, remote, settings }: 
 }
 
 /** Returns true if two snapshots of a BFD session agree in all fields whose change must be reported immediately. */
-export function hasSameStatus(a: Session | undefined, b: Session | undefined): boolean {
+export function hasSameBfdStatus(a: BfdSession | undefined, b: BfdSession | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false
   return (
@@ -102,7 +105,7 @@ export function hasSameStatus(a: Session | undefined, b: Session | undefined): b
   )
 }
 
-function isSameRemote(a: RemoteState | undefined, b: RemoteState | undefined): boolean {
+function isSameRemote(a: BfdRemoteState | undefined, b: BfdRemoteState | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
-  return (Object.keys(a) as (keyof RemoteState)[]).every((key) => a[key] === b[key])
+  return (Object.keys(a) as (keyof BfdRemoteState)[]).every((key) => a[key] === b[key])
 }

@@ -1,25 +1,25 @@
 import { bfdPorts } from "../../protocols/bfd/iana.ts"
 import { encode, type BfdPacket } from "../../protocols/bfd/packet.ts"
 import {
-  type Effect,
-  type Event,
+  type BfdFsmEffect,
+  type BfdFsmEvent,
   computeAdminDownLingerMs,
-  createSession,
+  createBfdSession,
   step,
-  type Timer,
+  type BfdTimerName,
 } from "../../protocols/bfd/session.ts"
-import type { Session } from "../../protocols/bfd/state.ts"
+import type { BfdSession } from "../../protocols/bfd/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DatagramBinding, DatagramSocket } from "../../supervision/environment.ts"
-import { incrementCounters, zeroBfdCounters } from "./counters.ts"
-import { EchoLink, type EchoBinding } from "./echo-link.ts"
+import type { DatagramBindOptions, DatagramSocket } from "../../supervision/environment.ts"
+import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
+import { BfdEchoSender, type BfdEchoSenderConfig } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
 import type { ReceivedControlPacket } from "./receiver.ts"
-import { describeBfdState, buildBfdSessionReport, hasSameStatus } from "./session-report.ts"
-import { type ResolvedBfdSession, resolveBfdSession, listSourcePorts } from "./settings.ts"
+import { describeBfdState, buildBfdSessionReport, hasSameBfdStatus } from "./session-report.ts"
+import { type ResolvedBfdSession, resolveBfdSession, listBfdSourcePorts } from "./settings.ts"
 
 /** Messages from a session actor to its parent. */
 export type BfdSessionEvent =
@@ -40,7 +40,7 @@ export type BfdSessionMessage =
   /** Sends AdminDown for the peer's detection time, then reports `closed`. */
   | { readonly kind: "close" }
   | ReceivedControlPacket
-  | { readonly kind: "timer"; readonly timer: Timer }
+  | { readonly kind: "timer"; readonly timer: BfdTimerName }
   | { readonly kind: "echo-returned"; readonly sequence: number }
   | { readonly kind: "open" }
   | { readonly kind: "close-timeout" }
@@ -55,9 +55,9 @@ export interface BfdSessionActorState {
   readonly config: BfdSessionConfig
   readonly desired?: DesiredBfdSession
   readonly plan?: ResolvedBfdSession
-  readonly session?: Session
+  readonly session?: BfdSession
   readonly sender?: Sender
-  readonly echoLink?: EchoLink
+  readonly echoLink?: BfdEchoSender
   readonly isClosing: boolean
   readonly sinceMs: number
   readonly lastDown?: { readonly atMs: number; readonly diagnostic: string }
@@ -109,7 +109,7 @@ function handle(state: BfdSessionActorState, message: BfdSessionMessage, context
       return advance(state, { kind: "timer", timer: message.timer }, context)
     case "echo-returned":
       return advance(
-        { ...state, counters: incrementCounters(state.counters, "echoPacketInput") },
+        { ...state, counters: incrementBfdCounters(state.counters, "echoPacketInput") },
         { kind: "echo-received", sequence: message.sequence },
         context,
       )
@@ -167,7 +167,7 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
     return { ...state, error: sender }
   }
   const { error: _, ...rest } = state
-  const session = createSession(plan.settings, config.discriminator)
+  const session = createBfdSession(plan.settings, config.discriminator)
   return advance({ ...rest, sender, session }, { kind: "enable" }, context)
 }
 
@@ -179,8 +179,13 @@ function openSender(
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
   const device = desired?.interface ?? desired?.vrf
   let reason = "no source port is free"
-  for (const from of listSourcePorts(config.slot, environment.random.u32())) {
-    const at: DatagramBinding = omitUndefined({ address: plan.local ?? any, port: from, ttl: 255, interface: device })
+  for (const from of listBfdSourcePorts(config.slot, environment.random.u32())) {
+    const at: DatagramBindOptions = omitUndefined({
+      address: plan.local ?? any,
+      port: from,
+      ttl: 255,
+      interface: device,
+    })
     // This socket only sends. Peers send their packets to BFD's well-known port, so anything that arrives here is ignored.
     const opened = environment.datagrams.open(at, { datagram: () => {}, error: () => {} })
     if (opened.ok) return { socket: opened.value, port: from }
@@ -204,7 +209,7 @@ function onControlPacket(
   context: Self,
 ): BfdSessionActorState {
   const linked = openEchoLink(state, to, interfaceIndex, context)
-  const counters = incrementCounters(linked.counters, "controlPacketInput")
+  const counters = incrementBfdCounters(linked.counters, "controlPacketInput")
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
@@ -218,7 +223,7 @@ function openEchoLink(
   const { plan, sender, echoLink, config } = state
   const own = parseIp(to)
   if (plan?.settings.echoIntervalUs === undefined || sender === undefined || own === undefined) return state
-  const binding: EchoBinding = {
+  const binding: BfdEchoSenderConfig = {
     peer: plan.peer,
     own,
     interfaceIndex,
@@ -228,7 +233,7 @@ function openEchoLink(
   if (echoLink !== undefined && !echoLink.lost && isSameBinding(echoLink.place, own, interfaceIndex)) return state
   echoLink?.close()
   const { echoLink: _link, echoError: before, ...rest } = state
-  const opened = EchoLink.open(context.environment, binding, (sequence) =>
+  const opened = BfdEchoSender.open(context.environment, binding, (sequence) =>
     context.send(context.self, { kind: "echo-returned", sequence }),
   )
   if (opened.ok) return { ...rest, echoLink: opened.value }
@@ -238,7 +243,7 @@ function openEchoLink(
   return { ...rest, echoError: opened.error }
 }
 
-const isSameBinding = (binding: EchoBinding, own: Ip, interfaceIndex: number): boolean =>
+const isSameBinding = (binding: BfdEchoSenderConfig, own: Ip, interfaceIndex: number): boolean =>
   binding.own === own && binding.interfaceIndex === interfaceIndex
 
 function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState {
@@ -248,19 +253,19 @@ function closeUnusedEchoLink(state: BfdSessionActorState): BfdSessionActorState 
   return rest
 }
 
-function advance(state: BfdSessionActorState, event: Event, context: Self): BfdSessionActorState {
+function advance(state: BfdSessionActorState, event: BfdFsmEvent, context: Self): BfdSessionActorState {
   if (state.session === undefined) return state
   const [session, effects] = step(state.session, event, context.environment.random.u32())
   return effects.reduce<BfdSessionActorState>((next, effect) => perform(next, effect, context), { ...state, session })
 }
 
-function perform(state: BfdSessionActorState, effect: Effect, context: Self): BfdSessionActorState {
+function perform(state: BfdSessionActorState, effect: BfdFsmEffect, context: Self): BfdSessionActorState {
   switch (effect.kind) {
     case "send":
       return send(state, effect.packet, context)
     case "send-echo": {
       const wasSent = state.echoLink?.send(effect.sequence) === true
-      return wasSent ? { ...state, counters: incrementCounters(state.counters, "echoPacketOutput") } : state
+      return wasSent ? { ...state, counters: incrementBfdCounters(state.counters, "echoPacketOutput") } : state
     }
     case "set-timer":
       context.timers.set(effect.timer, effect.afterMs, { kind: "timer", timer: effect.timer })
@@ -281,11 +286,15 @@ function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): Bf
   const to = { address: plan.peer, port: desired?.multihop === true ? bfdPorts.multihop : bfdPorts.singleHop }
   const sent = sender.socket.send(encode(packet), to)
   const { sendError, ...rest } = state
-  if (sent.ok) return { ...rest, counters: incrementCounters(state.counters, "controlPacketOutput") }
+  if (sent.ok) return { ...rest, counters: incrementBfdCounters(state.counters, "controlPacketOutput") }
   if (sendError === undefined) {
     context.log.warn("couldn't send a BFD packet", { op: "send", peer: plan.peer, error: sent.error.message })
   }
-  const failed = { ...rest, sendError: sent.error.message, counters: incrementCounters(state.counters, "sendErrors") }
+  const failed = {
+    ...rest,
+    sendError: sent.error.message,
+    counters: incrementBfdCounters(state.counters, "sendErrors"),
+  }
   return state.session?.state === "up" ? failed : rebind(failed, plan, context)
 }
 
@@ -304,7 +313,7 @@ function rebind(state: BfdSessionActorState, plan: ResolvedBfdSession, context: 
 
 function onStateChanged(
   state: BfdSessionActorState,
-  { from, to }: Extract<Effect, { kind: "state-changed" }>,
+  { from, to }: Extract<BfdFsmEffect, { kind: "state-changed" }>,
   context: Self,
 ): BfdSessionActorState {
   const sinceMs = context.environment.clock.wallMs()
@@ -312,13 +321,13 @@ function onStateChanged(
   const fields = omitUndefined({ peer: state.plan?.peer, interface: state.desired?.interface, vrf: state.desired?.vrf })
   if (to === "up") {
     context.log.info("BFD session up", { event: "bfdUp", ...fields })
-    return { ...state, sinceMs, counters: incrementCounters(state.counters, "sessionUpEvents") }
+    return { ...state, sinceMs, counters: incrementBfdCounters(state.counters, "sessionUpEvents") }
   }
   if (from !== "up") return { ...state, sinceMs }
   context.log.warn("BFD session down", { event: "bfdDown", ...fields, reason })
   // AdminDown does not indicate a path failure (RFC 5882 §4.2).
   const isAdministrative = to === "admin-down" || state.session?.remote?.state === "admin-down"
-  const counters = incrementCounters(
+  const counters = incrementBfdCounters(
     state.counters,
     "sessionDownEvents",
     ...(isAdministrative ? [] : (["pathLosses"] as const)),
@@ -331,9 +340,9 @@ function onStateChanged(
  */
 function reportChanges(before: BfdSessionActorState, after: BfdSessionActorState, context: Self): BfdSessionActorState {
   if (after.desired === undefined || before === after) return after
-  const isSameStatus = hasSameStatus(before.session, after.session)
+  const isSameStatus = hasSameBfdStatus(before.session, after.session)
   if (!isSameStatus || before.desired !== after.desired || before.error !== after.error) {
-    const next = { ...after, counters: incrementCounters(after.counters, "notifications"), isReportScheduled: false }
+    const next = { ...after, counters: incrementBfdCounters(after.counters, "notifications"), isReportScheduled: false }
     context.timers.cancel("report")
     sendReport(next, true, context)
     return next

@@ -15,7 +15,7 @@ const sourcePorts = 65_536 - firstSourcePort
  * Lists the UDP source ports that are reserved for the BFD session with index `slot`. `random`, a random 32-bit number, selects
  * the port that comes first.
  */
-export function listSourcePorts(slot: number, random: number): readonly number[] {
+export function listBfdSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(
     { length: rounds },

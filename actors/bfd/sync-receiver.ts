@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DemuxEntry } from "./demultiplex.ts"
+import type { BfdSessionLookupEntry } from "./demultiplex.ts"
 import type { DesiredBfdSession } from "./messages.ts"
-import type { ReceivedControlPacket, ReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
+import type { ReceivedControlPacket, BfdReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
 import { getMinimumTtl, resolveBfdSession } from "./settings.ts"
 
 interface SessionEntry {
@@ -12,9 +12,9 @@ interface SessionEntry {
 }
 
 /** Updates the receiver's sockets and lookup table to match the sessions. */
-export function syncReceiver(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
-  const needed: ReceiveSocketSpec[] = []
-  const targets: DemuxEntry<ActorRef<ReceivedControlPacket>>[] = []
+export function syncBfdReceiverWithSessions(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
+  const needed: BfdReceiveSocketSpec[] = []
+  const targets: BfdSessionLookupEntry<ActorRef<ReceivedControlPacket>>[] = []
   for (const { ref, desired, discriminator } of sessions) {
     const plan = resolveBfdSession(desired)
     if (!plan.ok) continue
@@ -40,5 +40,5 @@ export function syncReceiver(receiver: BfdReceiver, sessions: Iterable<SessionEn
 }
 
 /** Returns the socket on which a session receives Control packets. */
-export const getControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): ReceiveSocketSpec =>
+export const getControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): BfdReceiveSocketSpec =>
   omitUndefined({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })

@@ -1,24 +1,24 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
+import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { NetworkInterface, PacketSocket, CaptureFilter } from "../../supervision/environment.ts"
-import type { CaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
+import type { NetworkInterface, PacketSocket, PacketCaptureFilter } from "../../supervision/environment.ts"
+import type { FrameCaptureCommand, CapturedFrames, CapturedFrame } from "./messages.ts"
 
 /** The idle time after which the capture thread stops. The thread uses about 14 MB. */
 const idleTimeoutMs = 30_000
 
 interface CaptureState {
-  readonly entry: ThreadEntry<CaptureCommand>
-  readonly thread: ActorRef<CaptureCommand> | undefined
+  readonly entry: ThreadEntryPoint<FrameCaptureCommand>
+  readonly thread: ActorRef<FrameCaptureCommand> | undefined
 }
 
 /** Starts the capture thread on demand and forwards requests to it. No other actor depends on it. */
-export const captureActor: Actor<
-  { readonly thread: ThreadEntry<CaptureCommand> },
+export const captureThreadSupervisorActor: Actor<
+  { readonly thread: ThreadEntryPoint<FrameCaptureCommand> },
   CaptureState,
-  CaptureCommand | { readonly kind: "idle" }
+  FrameCaptureCommand | { readonly kind: "idle" }
 > = {
   kind: "capture",
   supervision: {
@@ -40,7 +40,7 @@ export const captureActor: Actor<
 }
 
 /** The configuration of the capture thread. */
-export type FrameCaptureConfig = Pick<CaptureFilter, "gossip">
+export type FrameCaptureConfig = Pick<PacketCaptureFilter, "gossip">
 
 interface Capture {
   readonly sockets: readonly PacketSocket[]
@@ -63,7 +63,7 @@ const maxFrames = 5_000
 const maxBytes = 2 * 1024 * 1024
 const pollTimeoutMs = 10_000
 
-type FramesMessage = CaptureCommand | { readonly kind: "expire" }
+type FramesMessage = FrameCaptureCommand | { readonly kind: "expire" }
 
 /** Buffers captured frames until they are polled. Runs in its own thread, so that a flood delays no other actor. */
 export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMessage> = {

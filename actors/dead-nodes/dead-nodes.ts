@@ -3,12 +3,12 @@ import type { ClusterApi, ReceivedSilentNodeReport } from "../../config/cluster-
 import type { NodeFacts } from "../../config/facts.ts"
 import { isCordoned, isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { type ApiMessage, apiActor } from "../api.ts"
+import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
-import type { DeadNodesCommand, DeadNodesStatus } from "./messages.ts"
+import type { DeadNodesStatusRequest, DeadNodesStatus } from "./messages.ts"
 import {
   decideDeadNode,
-  type DeadNodeCandidate,
+  type KubernetesNodeStatus,
   type DeadNodeEvidence,
   type DeadNodeLimits,
   type DeadNodeVerdict,
@@ -26,8 +26,8 @@ export interface DeadNodesConfig {
 }
 
 type Message =
-  | ApiMessage
-  | DeadNodesCommand
+  | KubernetesWatchMessage
+  | DeadNodesStatusRequest
   | { readonly kind: "evaluate" }
   | { readonly kind: "lease"; readonly node: string; readonly renewed: string | undefined }
   | { readonly kind: "retry-probe"; readonly node: string }
@@ -114,7 +114,11 @@ export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
   start(config, context) {
     const watched = { nodes: true, silentNodes: true }
-    context.spawn({ id: "api", actor: apiActor, config: { api: config.api, watched, subscriber: context.self } })
+    context.spawn({
+      id: "api",
+      actor: kubernetesWatchActor,
+      config: { api: config.api, watched, subscriber: context.self },
+    })
     return {
       config,
       nodes: new Map(),
@@ -305,7 +309,7 @@ function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNod
   })
 }
 
-const toCandidate = (node: NodeFacts): DeadNodeCandidate => ({
+const toCandidate = (node: NodeFacts): KubernetesNodeStatus => ({
   isNotReady: isNotReady(node),
   isCordoned: isCordoned(node),
 })

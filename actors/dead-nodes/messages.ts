@@ -1,7 +1,7 @@
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /** Requests a `DeadNodesStatus`. */
-export interface DeadNodesCommand {
+export interface DeadNodesStatusRequest {
   readonly kind: "status"
   /** A node to include in the reply even if no speaker reports it as unresponsive. */
   readonly node?: string

@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrHost, FrrStatus } from "../../config/frr-host.ts"
+import type { FrrBackendApi, FrrStatus } from "../../config/frr-host.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, RoutesReport } from "../session/messages.ts"
+import type { BgpCommand, BgpReport, DesiredPeer, AdvertisedRoutesReport } from "../session/messages.ts"
 import { findRemovedRouters, buildFrrConfiguration } from "./neighbours.ts"
 import {
   filterAnnouncedRoutes,
   type FrrSessionHistories,
   buildFrrSessionReports,
-  updateSessionHistories,
+  updateFrrSessionHistories,
 } from "./sessions.ts"
-import { PeerTable } from "../session/peer-table.ts"
+import { DesiredPeerTable } from "../session/peer-table.ts"
 
 export interface FrrActorConfig {
-  readonly host: FrrHost
+  readonly host: FrrBackendApi
 }
 
 type Message =
@@ -25,11 +25,11 @@ type Message =
   | { readonly kind: "routers-left" }
 
 interface FrrState {
-  readonly host: FrrHost
+  readonly host: FrrBackendApi
   readonly stop: () => void
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredPeer[] | undefined
-  readonly table: PeerTable
+  readonly table: DesiredPeerTable
   /** True once this actor has had at least one peer. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
@@ -64,7 +64,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       host,
       stop: () => subscription.stop(),
       peers: undefined,
-      table: new PeerTable(),
+      table: new DesiredPeerTable(),
       isConfigured: false,
       lastSent: emptyConfiguration,
       skippedPeers: new Map(),
@@ -120,7 +120,7 @@ function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Conte
 
 function updateSessions(state: FrrState, context: Context<Message>): FrrState {
   const { peers = [], status, skippedPeers, histories: before } = state
-  const histories = updateSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
+  const histories = updateFrrSessionHistories(before, peers, status, skippedPeers, context.environment.clock.wallMs())
   for (const { name, session } of peers) {
     const [oldState, newState] = [before.get(name)?.state, histories.get(name)?.state]
     const fields = { peer: session.address, localASN: session.myASN, peerASN: session.peerASN }
@@ -161,7 +161,7 @@ function redactPasswords(text: string, peers: readonly DesiredPeer[]): string {
 }
 
 /** Builds the routes report. A prefix that FRR announces counts as sent while the session is established. */
-function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): RoutesReport {
+function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): AdvertisedRoutesReport {
   const peer = peers.find((candidate) => candidate.name === name)
   const isUp = histories.get(name)?.state === "established"
   const sent = peer === undefined || !isUp ? [] : filterAnnouncedRoutes(peer, status)

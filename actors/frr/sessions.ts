@@ -1,12 +1,12 @@
-import type { FrrStatus, FrrSession } from "../../config/frr-host.ts"
+import type { FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
 import { getPrefixFamily, formatNeighbourId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredPeer, SessionReport, TransportReport } from "../session/messages.ts"
+import type { DesiredPeer, BgpSessionReport, BgpTransportReport } from "../session/messages.ts"
 import { listSessionFamilies } from "../session/offer.ts"
 
 /** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
 export interface FrrSessionHistory {
-  readonly state: SessionReport["state"]
+  readonly state: BgpSessionReport["state"]
   readonly sinceMs: number
   readonly ups: number
   readonly downs: number
@@ -16,7 +16,7 @@ export interface FrrSessionHistory {
 export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 
 /** Updates the session histories, by peer name. A session that FRR does not list is Idle. */
-export function updateSessionHistories(
+export function updateFrrSessionHistories(
   before: FrrSessionHistories,
   peers: readonly DesiredPeer[],
   status: FrrStatus,
@@ -25,7 +25,7 @@ export function updateSessionHistories(
 ): FrrSessionHistories {
   return new Map(
     peers.map((peer): [string, FrrSessionHistory] => {
-      const { state = "idle", lastError }: Partial<FrrSession> = findFrrSession(peer, status) ?? {}
+      const { state = "idle", lastError }: Partial<FrrSessionStatus> = findFrrSession(peer, status) ?? {}
       const known = before.get(peer.name) ?? { state: "idle", sinceMs: nowMs, ups: 0, downs: 0 }
       const reason = skippedPeers.get(peer.name) ?? lastError
       const hasChanged = known.state !== state
@@ -43,14 +43,16 @@ export function updateSessionHistories(
   )
 }
 
-const findFrrSession = ({ session: { address, vrf } }: DesiredPeer, { sessions }: FrrStatus): FrrSession | undefined =>
-  sessions.get(formatNeighbourId(address, vrf))
+const findFrrSession = (
+  { session: { address, vrf } }: DesiredPeer,
+  { sessions }: FrrStatus,
+): FrrSessionStatus | undefined => sessions.get(formatNeighbourId(address, vrf))
 
 export function buildFrrSessionReports(
   peers: readonly DesiredPeer[],
   histories: FrrSessionHistories,
   status: FrrStatus,
-): readonly SessionReport[] {
+): readonly BgpSessionReport[] {
   return peers.map((peer) => {
     const { name, session } = peer
     const wanted = listPeerPrefixes(peer)
@@ -93,7 +95,7 @@ function listPeerPrefixes({ session, routes }: DesiredPeer): readonly string[] {
 export const filterAnnouncedRoutes = ({ routes }: DesiredPeer, { announced }: FrrStatus): DesiredPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
-const buildTransportReport = ({ session, frr }: DesiredPeer): TransportReport =>
+const buildTransportReport = ({ session, frr }: DesiredPeer): BgpTransportReport =>
   omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",

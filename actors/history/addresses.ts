@@ -4,7 +4,7 @@ import type { AllocationDecidedMessage } from "./messages.ts"
 import { describeRetentionAndConflicts } from "../../decisions/allocation/reasons.ts"
 
 /** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
-export function buildAddressEntry({
+export function buildAllocationHistoryEntry({
   atMs,
   service,
   before,

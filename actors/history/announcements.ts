@@ -1,21 +1,25 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { findSuccessor } from "../../decisions/announcement/layer2.ts"
-import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { findHandOverTarget } from "../../decisions/announcement/layer2.ts"
+import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { AnnouncementChanged } from "./messages.ts"
+import type { AnnouncementChangedMessage } from "./messages.ts"
 
 /** Returns one entry for each protocol in which this node started or stopped announcing the Service. */
-export const buildAnnouncementEntries = ({ before, after, ...decided }: AnnouncementChanged): readonly HistoryEntry[] =>
+export const buildAnnouncementHistoryEntries = ({
+  before,
+  after,
+  ...decided
+}: AnnouncementChangedMessage): readonly HistoryEntry[] =>
   protocols.flatMap((protocol) => {
     const change = {
       protocol,
       before: listAnnouncedAddresses(before, protocol),
       after: listAnnouncedAddresses(after, protocol),
     }
-    return buildAnnouncementEntry(change, decided) ?? []
+    return buildAnnouncementHistoryEntry(change, decided) ?? []
   })
 
 const protocols: readonly AnnouncementProtocol[] = ["bgp", "layer2"]
@@ -28,25 +32,25 @@ interface Change {
 }
 
 /** Builds the history entry for a started or ended announcement. Returns undefined if the announced addresses are unchanged. */
-export function buildAnnouncementEntry(
+export function buildAnnouncementHistoryEntry(
   { protocol, before, after }: Change,
-  { atMs, service, verdict, inputs }: Pick<AnnouncementChanged, "atMs" | "service" | "verdict" | "inputs">,
+  { atMs, service, verdict, inputs }: Pick<AnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
 ): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
   const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const { decision } = verdict
   const isLayer2 = protocol === "layer2" && decision.kind === "considered"
-  const to = isLayer2 ? findSuccessor(decision.layer2, inputs.view.nodeName) : undefined
+  const to = isLayer2 ? findHandOverTarget(decision.layer2, inputs.view.nodeName) : undefined
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
 /** Describes a verdict's reasons for one protocol in one line. */
 export function describeAnnouncementReasons(
-  { decision, reasons: serviceReasons }: ServiceVerdict,
+  { decision, reasons: serviceReasons }: AnnouncementVerdict,
   protocol: AnnouncementProtocol,
 ): string {
-  if (decision.kind !== "considered") return serviceReasons.map(describeServiceReason).join("; ")
+  if (decision.kind !== "considered") return serviceReasons.map(describeCommonAnnouncementReason).join("; ")
   if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpReason).join("; ")
   const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")

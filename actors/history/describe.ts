@@ -1,9 +1,11 @@
 import type { HistoryEntry } from "./entry.ts"
-import type { SourcedHistoryEntry } from "./merge.ts"
+import type { HistoryEntryWithSource } from "./merge.ts"
 
 /** Returns the display name of an entry's source: the node name, or `controller`. */
-export const formatEntrySource = ({ component, by }: Pick<SourcedHistoryEntry, "component" | "by">): string =>
-  component === "controller" ? "controller" : by
+export const formatHistoryEntrySource = ({
+  component,
+  by,
+}: Pick<HistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
 
 /** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
 export function describeHistoryEntry(entry: HistoryEntry): string {

@@ -4,11 +4,11 @@ import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../c
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { SharedAddress } from "../../decisions/announcement/candidates.ts"
+import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { canServe, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
-import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { emptySpreadAssignment } from "../../decisions/announcement/spread.ts"
+import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
+import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import { emptySpreadPolicyAssignment } from "../../decisions/announcement/spread.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { toTaggedJson } from "./json-value.ts"
 import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
@@ -45,7 +45,7 @@ export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => 
 /**
  * Returns true if a JSON line is a `RecordedDecisionInput`. Text in a string value cannot match, because its quotes are escaped.
  */
-export const isFactLine = (line: string): boolean => line.includes('"type":"fact"')
+export const isRecordedInputLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
 export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisionInput =>
@@ -59,13 +59,13 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   Number.isFinite(value.atMs)
 
 /** The part of a speaker's `ClusterView` that is recorded as one history line. Nodes and pools are recorded separately. */
-export type RecordedSpeakerState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedClusterWideView = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
 export interface RecordedServiceState {
   readonly service: ServiceFacts
   readonly endpoints?: EndpointFacts
-  readonly shared?: SharedAddress
+  readonly shared?: SharedAddressElection
   /**
    * Inputs of election policies for the Service's first address. `claims` has the epoch in which each node claimed the address
    * (policy `sticky`). `order` lists the preferred nodes (policy `spread`).
@@ -87,21 +87,24 @@ const maxExchanges = 50
  * Yields the history lines that record the inputs of an announcement decision. Cluster state that is unchanged since `before` is
  * omitted.
  */
-export function* recordAnnouncementFacts(
+export function* recordAnnouncementInputs(
   atMs: number,
   key: ServiceKey,
   { service, endpoints, view, shared }: ElectionInput,
   before: ClusterView | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createDeletionFact(atMs, "everything")
+  if (before === undefined) yield createRecordedDeletion(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedSpeakerState>({ ...others, election: election && withoutAddresses(election) })
+    const speaker = omitUndefined<RecordedClusterWideView>({
+      ...others,
+      election: election && withoutAddresses(election),
+    })
     yield createFact(atMs, "speaker", speaker)
     yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createDeletionFact(atMs, `service ${key}`)
+  if (service === undefined) return yield createRecordedDeletion(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<RecordedServiceState>({
@@ -117,13 +120,13 @@ export function* recordAnnouncementFacts(
 /**
  * Yields the history lines that record the inputs of an allocation decision. Pools that are unchanged since `before` are omitted.
  */
-export function* recordAllocationFacts(
+export function* recordAllocationInputs(
   atMs: number,
   key: ServiceKey,
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createDeletionFact(atMs, "everything")
+  if (before === undefined) yield createRecordedDeletion(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   const state = omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded })
@@ -131,7 +134,7 @@ export function* recordAllocationFacts(
 }
 
 /** Creates the history line that records the deletion of a decision input, such as `node alpha`. */
-export const createDeletionFact = (atMs: number, subject: string): RecordedDecisionInput => ({
+export const createRecordedDeletion = (atMs: number, subject: string): RecordedDecisionInput => ({
   atMs,
   type: "fact",
   subject,
@@ -152,12 +155,12 @@ function* recordChanges<T>(
 ): Iterable<RecordedDecisionInput> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
-  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createDeletionFact(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createRecordedDeletion(atMs, `${kind} ${name}`)
 }
 
 /** Removes the per-address data from the inputs of the election policies. That data is recorded with each Service instead. */
-const withoutAddresses = (election: ElectionFacts): ElectionFacts =>
-  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadAssignment }
+const withoutAddresses = (election: ElectionPolicyInputs): ElectionPolicyInputs =>
+  election.kind === "off" ? election : { ...election, claims: new Map(), spread: emptySpreadPolicyAssignment }
 
 /**
  * Removes a node's labels before it is recorded, except for `node.kubernetes.io/*`. Only node selectors read the other labels,
@@ -178,7 +181,7 @@ function trimService(whole: ServiceFacts): ServiceFacts {
 
 /** Keeps one endpoint per node, because a decision reads only whether the node has an endpoint and whether one is ready. */
 function trimEndpoints({ key, endpoints }: EndpointFacts): EndpointFacts {
-  const serving = endpoints.filter(canServe)
+  const serving = endpoints.filter(isEndpointReadyOrServing)
   const kinds = Map.groupBy(serving, ({ nodeName = "", addresses }) => `${nodeName} ${addresses.length > 0}`)
   const inOrder = [...kinds.keys()]
     .sort()

@@ -1,8 +1,8 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import type { SourcedHistoryEntry } from "./merge.ts"
+import type { HistoryEntryWithSource } from "./merge.ts"
 
 /** The announcements and BGP sessions at one point in time. */
-export interface HistoricalState {
+export interface HistoricalAnnouncementState {
   /** The nodes that announce each address. Addresses are in order of first appearance. */
   readonly addresses: ReadonlyMap<string, AnnouncedAddress>
   readonly sessions: readonly { readonly node: string; readonly peer: string; readonly isUp: boolean }[]
@@ -18,9 +18,12 @@ export interface AnnouncedAddress {
 }
 
 /** Reconstructs the state at `atMs` (Unix milliseconds) from merged entries, which must be sorted oldest first. */
-export function reconstructState(entries: readonly SourcedHistoryEntry[], atMs: number): HistoricalState {
+export function reconstructStateFromHistory(
+  entries: readonly HistoryEntryWithSource[],
+  atMs: number,
+): HistoricalAnnouncementState {
   const addresses = new Map<string, AnnouncedAddress>()
-  const sessions = new Map<string, HistoricalState["sessions"][number]>()
+  const sessions = new Map<string, HistoricalAnnouncementState["sessions"][number]>()
   const change = (ips: readonly string[], update: (address: AnnouncedAddress) => AnnouncedAddress) => {
     for (const ip of ips) addresses.set(ip, update(addresses.get(ip) ?? { services: [], bgp: [] }))
   }

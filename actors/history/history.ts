@@ -5,20 +5,20 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import { createActorRef } from "../../supervision/system.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { BfdSessionReport } from "../bfd/messages.ts"
-import type { SessionReport } from "../session/messages.ts"
-import { buildAddressEntry } from "./addresses.ts"
-import { buildAnnouncementEntries } from "./announcements.ts"
+import type { BgpSessionReport } from "../session/messages.ts"
+import { buildAllocationHistoryEntry } from "./addresses.ts"
+import { buildAnnouncementHistoryEntries } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
 import { HistoryBuffer, historyEntryBudgetChars } from "./entry-list.ts"
 import {
-  recordAllocationFacts,
-  recordAnnouncementFacts,
+  recordAllocationInputs,
+  recordAnnouncementInputs,
   type RecordedDecisionInput,
-  createDeletionFact,
+  createRecordedDeletion,
 } from "./facts.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
-import { buildBfdEntries, buildSessionEntries } from "./sessions.ts"
-import { buildLayer2Entry } from "./layer2.ts"
+import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
+import { buildLayer2HistoryEntry } from "./layer2.ts"
 
 /** The size of the history, and where it is stored. */
 export interface HistoryConfig {
@@ -71,7 +71,7 @@ type Message = HistoryCommand | { readonly kind: "wait-expired"; readonly id: nu
 interface EntriesState {
   readonly config: HistoryConfig
   readonly entries: HistoryBuffer
-  readonly sessions: readonly SessionReport[]
+  readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
   /** The cluster state that was last written to the history. Only changes to it, and to `pools`, are written afterwards. */
   readonly view?: ClusterView
@@ -105,14 +105,14 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         return write(state, [message.entry], context)
       case "addresses-decided": {
         const { atMs, service, inputs } = message
-        const facts = recordAllocationFacts(atMs, service, inputs, state.pools)
-        return write({ ...state, pools: inputs.pools }, [...facts, buildAddressEntry(message)], context)
+        const facts = recordAllocationInputs(atMs, service, inputs, state.pools)
+        return write({ ...state, pools: inputs.pools }, [...facts, buildAllocationHistoryEntry(message)], context)
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
         const reasons = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reasons } as const
-        return write(state, [createDeletionFact(atMs, `service ${service}`), entry], context)
+        return write(state, [createRecordedDeletion(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
@@ -121,17 +121,21 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
-        const facts = recordAnnouncementFacts(atMs, service, inputs, state.view)
-        return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementEntries(message)], context)
+        const facts = recordAnnouncementInputs(atMs, service, inputs, state.view)
+        return write({ ...state, view: inputs.view }, [...facts, ...buildAnnouncementHistoryEntries(message)], context)
       }
       case "layer2-event":
-        return write(state, [buildLayer2Entry(message)], context)
+        return write(state, [buildLayer2HistoryEntry(message)], context)
       case "bgp-report": {
-        const entries = buildSessionEntries(state.sessions, message.sessions, context.environment.clock.wallMs())
+        const entries = buildBgpSessionHistoryEntries(
+          state.sessions,
+          message.sessions,
+          context.environment.clock.wallMs(),
+        )
         return write({ ...state, sessions: message.sessions }, entries, context)
       }
       case "bfd-report": {
-        const entries = buildBfdEntries(state.paths, message.sessions)
+        const entries = buildBfdHistoryEntries(state.paths, message.sessions)
         return write({ ...state, paths: message.sessions }, entries, context)
       }
       case "read":

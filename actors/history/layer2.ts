@@ -1,15 +1,15 @@
-import { describeCause } from "../../cluster/liveness/silence.ts"
+import { describeFailureCause } from "../../cluster/liveness/silence.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Returns the entry for a layer 2 event, or undefined if the event is not recorded. */
-export function buildLayer2Entry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
+export function buildLayer2HistoryEntry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
-      const reason = `${describeCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
+      const reason = `${describeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
       return { atMs, type: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
     }
     case "yielded":

@@ -1,12 +1,12 @@
 import type { HistoryEntry } from "./entry.ts"
-import type { History } from "./messages.ts"
+import type { DebugHistoryResponse } from "./messages.ts"
 
 /** A history entry with its source. `by` is the speaker's node or the controller's Pod. */
-export type SourcedHistoryEntry = HistoryEntry & Pick<History, "component"> & { readonly by: string }
+export type HistoryEntryWithSource = HistoryEntry & Pick<DebugHistoryResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
 export interface FetchedHistory {
-  readonly history: Pick<History, "component" | "name" | "nowMs" | "entries">
+  readonly history: Pick<DebugHistoryResponse, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
   readonly receivedAtMs: number
@@ -16,12 +16,12 @@ export interface FetchedHistory {
  * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
  * takeover before the hand-over that it caused.
  */
-export function mergeHistories(all: readonly FetchedHistory[]): readonly SourcedHistoryEntry[] {
+export function mergeHistories(all: readonly FetchedHistory[]): readonly HistoryEntryWithSource[] {
   const entries = all.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(
-      (entry): SourcedHistoryEntry => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
+      (entry): HistoryEntryWithSource => ({ ...entry, atMs: entry.atMs - aheadMs, component, by }),
     )
   })
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
@@ -45,7 +45,7 @@ const maxSkewMs = 100
  * Reorders history entries so that a node's takeover of an address precedes the previous node's hand-over. Clock skew between the
  * nodes can reverse the two.
  */
-function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
+function sortCausesFirst(entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
   const ordered = [...entries]
   for (let i = 0; i < ordered.length; i++) {
     const effect = ordered[i]
@@ -62,8 +62,8 @@ function sortCausesFirst(entries: readonly SourcedHistoryEntry[]): readonly Sour
 }
 
 const isClaim = (
-  entry: SourcedHistoryEntry | undefined,
-  { to, ips }: Extract<SourcedHistoryEntry, { readonly type: "handed-back" | "handed-over" }>,
+  entry: HistoryEntryWithSource | undefined,
+  { to, ips }: Extract<HistoryEntryWithSource, { readonly type: "handed-back" | "handed-over" }>,
 ) =>
   entry !== undefined &&
   entry.by === to &&

@@ -2,10 +2,10 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
+import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/allocation/allocation-table.ts"
 import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
-import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
-import type { Announcement } from "../../decisions/announcement/transition.ts"
+import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
+import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
@@ -27,7 +27,7 @@ export type HistoryCommand =
       readonly service: ServiceKey
       readonly ips: readonly string[]
     }
-  | AnnouncementChanged
+  | AnnouncementChangedMessage
   | Layer2Event
   | BgpReport
   | BfdReport
@@ -67,17 +67,17 @@ export interface AllocationInputs {
 /** A request to a pool, with its response. */
 export interface PoolRequestRecord {
   readonly request: AllocationRequest
-  readonly response: PoolResponse
+  readonly response: PoolAllocationResponse
 }
 
 /** A change in this node's announcement of a Service. */
-export interface AnnouncementChanged {
+export interface AnnouncementChangedMessage {
   readonly kind: "announcement-changed"
   readonly atMs: number
   readonly service: ServiceKey
-  readonly before: Announcement | undefined
-  readonly after: Announcement | undefined
-  readonly verdict: ServiceVerdict
+  readonly before: ServiceAnnouncement | undefined
+  readonly after: ServiceAnnouncement | undefined
+  readonly verdict: AnnouncementVerdict
   readonly inputs: ElectionInput
 }
 
@@ -116,7 +116,7 @@ export interface HistoryPage {
 }
 
 /** The response of `/debug/history`. */
-export interface History extends Omit<HistoryPage, "lines"> {
+export interface DebugHistoryResponse extends Omit<HistoryPage, "lines"> {
   readonly component: "controller" | "speaker"
   /** The name of the speaker's node or the controller's Pod. */
   readonly name: string

@@ -9,18 +9,18 @@ import { reconcileAllocation } from "../../decisions/allocation/decide.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import type { ElectionFacts } from "../../decisions/announcement/policies.ts"
-import { decideService } from "../../decisions/announcement/service.ts"
+import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
+import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
 import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
   type AnnouncementProtocol,
   listAnnouncedAddresses,
-  applyDecision,
+  applyAnnouncementDecision,
 } from "../../decisions/announcement/transition.ts"
-import { buildAddressEntry } from "./addresses.ts"
-import { buildAnnouncementEntry, describeAnnouncementReasons } from "./announcements.ts"
+import { buildAllocationHistoryEntry } from "./addresses.ts"
+import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedDecisionInput, RecordedServiceState, RecordedSpeakerState } from "./facts.ts"
+import type { RecordedDecisionInput, RecordedServiceState, RecordedClusterWideView } from "./facts.ts"
 import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
 import type { PoolRequestRecord } from "./messages.ts"
 
@@ -92,13 +92,13 @@ function replayAnnouncement(
   const before = entry.type === "announcement-ended" ? ips : undefined
   const inputs = facts.getElectionInput(key)
   if (inputs === undefined) return undefined
-  const verdict = decideService(inputs.service, inputs.endpoints, inputs.view, inputs)
+  const verdict = decideServiceAnnouncement(inputs.service, inputs.endpoints, inputs.view, inputs)
   const { decision } = verdict
   const chosen = decision.kind === "considered" ? decision[protocol].decision.kind : "withhold"
-  const after = listAnnouncedAddresses(applyDecision(undefined, decision).after, protocol)
+  const after = listAnnouncedAddresses(applyAnnouncementDecision(undefined, decision).after, protocol)
   const change = { protocol, before, after: chosen === "undecided" ? before : after }
   return (
-    buildAnnouncementEntry(change, { atMs, service: key, verdict, inputs }) ?? {
+    buildAnnouncementHistoryEntry(change, { atMs, service: key, verdict, inputs }) ?? {
       type: "unchanged",
       reasons: describeAnnouncementReasons(verdict, protocol),
     }
@@ -119,7 +119,7 @@ function replayAllocation(
   const verdict = runWithRecordedResponses(reconcileAllocation(service, facts.pools, hints), exchanges)
   if ("kind" in verdict) return verdict
   return (
-    buildAddressEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
+    buildAllocationHistoryEntry({ atMs, service: key, before: getIngressIps(service), ...verdict }) ?? {
       type: "unchanged",
     }
   )
@@ -184,7 +184,7 @@ class FactStore {
     const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
     const { election } = view
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
-    const own: ElectionFacts = {
+    const own: ElectionPolicyInputs = {
       ...election,
       claims: new Map(claims && [[hashAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
@@ -192,8 +192,8 @@ class FactStore {
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedSpeakerState | undefined {
-    return this.#facts.get("speaker") as RecordedSpeakerState | undefined
+  get #speaker(): RecordedClusterWideView | undefined {
+    return this.#facts.get("speaker") as RecordedClusterWideView | undefined
   }
 
   *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {

@@ -1,11 +1,11 @@
 import type { BfdSessionReport } from "../bfd/messages.ts"
-import type { SessionReport } from "../session/messages.ts"
+import type { BgpSessionReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Returns entries for the BGP session changes between two reports. Failed connection attempts are omitted. */
-export function buildSessionEntries(
-  before: readonly SessionReport[],
-  now: readonly SessionReport[],
+export function buildBgpSessionHistoryEntries(
+  before: readonly BgpSessionReport[],
+  now: readonly BgpSessionReport[],
   atMs: number,
 ): readonly HistoryEntry[] {
   const known = new Map(before.map((session) => [session.name, session]))
@@ -28,7 +28,7 @@ export function buildSessionEntries(
 }
 
 /** Returns entries for the BFD sessions that went up or down between two reports. */
-export function buildBfdEntries(
+export function buildBfdHistoryEntries(
   before: readonly BfdSessionReport[],
   now: readonly BfdSessionReport[],
 ): readonly HistoryEntry[] {

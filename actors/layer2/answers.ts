@@ -1,6 +1,6 @@
 import type { ElectionOverrides } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { Layer2Address } from "./messages.ts"
+import type { Layer2AddressRole } from "./messages.ts"
 
 /**
  * Where this node announces an address, as seen from one interface: `here`, `elsewhere` (on other interfaces only), or
@@ -9,17 +9,17 @@ import type { Layer2Address } from "./messages.ts"
 export type AnnouncementLocation = "here" | "elsewhere" | undefined
 
 /** Returns true if `interfaces` includes the interface `name`. */
-export const includesInterface = (interfaces: Layer2Address["interfaces"], name: string): boolean =>
+export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
 /** Returns where this node announces an address according to the election, as seen from the interface `name`. */
-export function getAnnouncementLocation(name: string, address: Layer2Address | undefined): AnnouncementLocation {
+export function getAnnouncementLocation(name: string, address: Layer2AddressRole | undefined): AnnouncementLocation {
   if (address?.role !== "own") return undefined
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
 /** Returns where this node announces an address, after failure detection has overridden the election result in `answer`. */
-export function applyOverrides(
+export function applyElectionOverrides(
   answer: AnnouncementLocation,
   ip: Ip,
   { taken, yielded, handingOver }: ElectionOverrides,
@@ -31,7 +31,7 @@ export function applyOverrides(
 const none: ReadonlySet<Ip> = new Set()
 
 /** Returns the addresses whose override of the election (taken over, yielded or being handed over) has changed. */
-export const diffOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
+export const diffElectionOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),
   ])

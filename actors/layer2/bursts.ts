@@ -18,7 +18,7 @@ const intervalMs = 1100
 const batchSize = 64
 
 /** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
-export function updateBursts(
+export function updateAnnouncementBursts(
   bursts: AnnouncementBursts,
   before: ReadonlySet<Ip>,
   now: ReadonlySet<Ip>,
@@ -34,7 +34,11 @@ export function updateBursts(
  * Schedules repeated gratuitous announcements again for addresses that are already announced. They get one announcement fewer
  * than new addresses, and have a lower priority.
  */
-export function restartBursts(bursts: AnnouncementBursts, ips: readonly Ip[], nowMs: number): AnnouncementBursts {
+export function restartAnnouncementBursts(
+  bursts: AnnouncementBursts,
+  ips: readonly Ip[],
+  nowMs: number,
+): AnnouncementBursts {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
@@ -77,7 +81,7 @@ export function takeDueAnnouncements(
 }
 
 /** Returns the time until the next announcement, or undefined if none is scheduled. */
-export function getNextBurstDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
+export function getNextAnnouncementDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
   for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)

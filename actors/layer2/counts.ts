@@ -1,26 +1,31 @@
-import { takeSetValues } from "../../common/collections.ts"
+import { drainSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { addRequesters, type Requester, type RequestersByAddress, maxRequesters } from "./requesters.ts"
+import {
+  addArpNdpRequesters,
+  type ArpNdpRequester,
+  type ArpNdpRequestersByAddress,
+  maxArpNdpRequestersPerAddress,
+} from "./requesters.ts"
 import type { Layer2Report } from "./messages.ts"
 
 /** The numbers of ARP and NDP frames by address, and of dropped frames by reason. */
-export interface FrameCounts {
+export interface ArpNdpFrameCounts {
   readonly requestsReceived: ReadonlyMap<Ip, number>
   readonly responsesSent: ReadonlyMap<Ip, number>
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
-  readonly inquiries: ReadonlyMap<string, ProbeCounts>
-  readonly requesters: RequestersByAddress
+  readonly inquiries: ReadonlyMap<string, DiagnosticProbeCounts>
+  readonly requesters: ArpNdpRequestersByAddress
 }
-export type FrameCounterName = Exclude<keyof FrameCounts, "dropped" | "inquiries" | "requesters">
+export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
 
 /**
  * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
  * NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface ProbeCounts {
+export interface DiagnosticProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -33,7 +38,7 @@ export interface ProbeCounts {
 const maxProbeSenders = 256
 
 /** Accumulates the frame counts of one interface between two calls of `take`. */
-export class FrameCounter {
+export class ArpNdpFrameCounter {
   readonly #onFirstCount: (isUrgent: boolean) => void
   #counts = createCounts()
   #isEmpty = true
@@ -46,12 +51,12 @@ export class FrameCounter {
     this.#onFirstCount = onFirstCount
   }
 
-  add(counter: FrameCounterName, ip: Ip): void {
+  add(counter: ArpNdpCounterName, ip: Ip): void {
     this.#count(this.#counts[counter], ip)
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: ProbeCounts): void {
+  addProbe(request: DiagnosticProbeCounts): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
@@ -61,13 +66,14 @@ export class FrameCounter {
    * Records a host that sent an ARP or NDP request for the address. Repeated requests from that host are ignored until `take`
    * is called.
    */
-  addRequester(address: Ip, senderIp: Ip, requester: () => Requester): void {
+  addRequester(address: Ip, senderIp: Ip, requester: () => ArpNdpRequester): void {
     // The unspecified address is used for duplicate address detection (RFC 4862 §5.4).
     if (senderIp === "::") return
     const { requesters } = this.#counts
     const known = requesters.get(address)
     if (known === undefined) requesters.set(address, [requester()])
-    else if (known.length < maxRequesters && !known.some(({ ip }) => ip === senderIp)) known.push(requester())
+    else if (known.length < maxArpNdpRequestersPerAddress && !known.some(({ ip }) => ip === senderIp))
+      known.push(requester())
   }
 
   drop(reason: string): void {
@@ -81,7 +87,7 @@ export class FrameCounter {
     this.#onFirstCount(false)
   }
 
-  take(): FrameCounts | undefined {
+  take(): ArpNdpFrameCounts | undefined {
     if (this.#isEmpty) return undefined
     const counts = this.#counts
     this.#counts = createCounts()
@@ -90,16 +96,16 @@ export class FrameCounter {
   }
 }
 
-export const noFrameCounts: FrameCounts = createCounts()
+export const emptyArpNdpFrameCounts: ArpNdpFrameCounts = createCounts()
 
 /** The maximum number of addresses whose frame counts are kept after this node has stopped serving them. */
 const maxDeparted = 4096
 
-const counters: readonly FrameCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
+const counters: readonly ArpNdpCounterName[] = ["requestsReceived", "responsesSent", "gratuitousSent"]
 
 /** The frame counts of all interfaces since the layer 2 thread started. */
-export class FrameTotals {
-  readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly Requester[]>() }
+export class ArpNdpFrameTotals {
+  readonly #counts = { ...createCounts(), requesters: new Map<Ip, readonly ArpNdpRequester[]>() }
   readonly #changed = new Set<Ip>()
   /** The addresses that still have frame counts although this node no longer serves them, oldest first. */
   readonly #departed = new Set<Ip>()
@@ -109,15 +115,15 @@ export class FrameTotals {
     this.#table = table
   }
 
-  get counts(): FrameCounts {
+  get counts(): ArpNdpFrameCounts {
     return this.#counts
   }
 
-  add(more: FrameCounts): void {
+  add(more: ArpNdpFrameCounts): void {
     const totals = this.#counts
     addCounts(totals.dropped, more.dropped)
     for (const inquiries of more.inquiries.values()) countProbes(totals.inquiries, inquiries)
-    addRequesters(totals.requesters, more.requesters)
+    addArpNdpRequesters(totals.requesters, more.requesters)
     for (const counter of counters) {
       addCounts(totals[counter], more[counter])
       for (const ip of more[counter].keys()) this.#changed.add(ip)
@@ -146,9 +152,9 @@ export class FrameTotals {
    * Returns the frame totals by address. With the scope `changes`, it returns only the totals that changed since the last
    * such call, unless there are few addresses.
    */
-  report(scope: "all" | "changes"): Pick<Layer2Report, FrameCounterName | "dropped" | "isPartial"> {
+  report(scope: "all" | "changes"): Pick<Layer2Report, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
-    const changed = scope === "changes" ? takeSetValues(this.#changed) : []
+    const changed = scope === "changes" ? drainSet(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
@@ -165,7 +171,7 @@ export class FrameTotals {
 const maxFullReport = 16
 
 /** Merges a report that lists only changed frame totals into the previous report. Modifies the totals in `before`. */
-export function mergeFrameReports(
+export function mergeLayer2Reports(
   before: Layer2Report | undefined,
   { isPartial, ...report }: Layer2Report,
 ): Layer2Report {
@@ -188,8 +194,8 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, ProbeCounts>(),
-    requesters: new Map<Ip, Requester[]>(),
+    inquiries: new Map<string, DiagnosticProbeCounts>(),
+    requesters: new Map<Ip, ArpNdpRequester[]>(),
   }
 }
 
@@ -197,7 +203,7 @@ function createCounts() {
  * Adds `more` to the probe counts. The oldest sender is evicted at the size limit, because a host can use a new MAC for each
  * probe.
  */
-function countProbes(counts: Map<string, ProbeCounts>, more: ProbeCounts): void {
+function countProbes(counts: Map<string, DiagnosticProbeCounts>, more: DiagnosticProbeCounts): void {
   const key = `${more.ip} ${more.mac} ${more.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

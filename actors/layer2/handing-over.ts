@@ -1,10 +1,10 @@
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { HandOverReply } from "./messages.ts"
+import type { AddressHandOverReply } from "./messages.ts"
 
 /** The actors that wait for the end of a hand-over, and the interfaces that have not finished it. */
-export interface PendingHandOver {
-  readonly waiters: readonly ActorRef<HandOverReply>[]
+export interface PendingAddressHandOver {
+  readonly waiters: readonly ActorRef<AddressHandOverReply>[]
   readonly waitingFor: ReadonlySet<string>
 }
 
@@ -12,10 +12,10 @@ const maxWaiters = 16
 
 /** Adds an actor that waits until `interfaces` have finished their hand-overs. */
 export const addHandOverWaiter = (
-  before: PendingHandOver | undefined,
-  waiter: ActorRef<HandOverReply>,
+  before: PendingAddressHandOver | undefined,
+  waiter: ActorRef<AddressHandOverReply>,
   interfaces: Iterable<string>,
-): PendingHandOver => ({
+): PendingAddressHandOver => ({
   waiters: [...(before?.waiters ?? []), waiter].slice(-maxWaiters),
   waitingFor: new Set(interfaces),
 })
@@ -25,19 +25,19 @@ export const addHandOverWaiter = (
  * finished.
  */
 export const finishInterfaceHandOver = (
-  handOver: PendingHandOver | undefined,
+  handOver: PendingAddressHandOver | undefined,
   name: string,
-): PendingHandOver | undefined =>
+): PendingAddressHandOver | undefined =>
   handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== name)) }
 
 /**
  * If all interfaces have handed their addresses over, notifies the waiting actors and returns undefined. Otherwise returns
  * `handOver` unchanged.
  */
-export function replyIfHandedOver(
-  handOver: PendingHandOver | undefined,
+export function notifyWaitersIfHandedOver(
+  handOver: PendingAddressHandOver | undefined,
   context: Context<never>,
-): PendingHandOver | undefined {
+): PendingAddressHandOver | undefined {
   if (handOver === undefined || handOver.waitingFor.size > 0) return handOver
   for (const waiter of handOver.waiters) context.send(waiter, { kind: "handed-over" })
   return undefined

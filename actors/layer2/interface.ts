@@ -1,4 +1,4 @@
-import type { ElectionOverrides, RankedAddress } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -9,38 +9,43 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 import {
   type AnnouncementLocation,
   getAnnouncementLocation,
-  diffOverrides,
+  diffElectionOverrides,
   includesInterface,
-  applyOverrides,
+  applyElectionOverrides,
 } from "./answers.ts"
 import {
   queueGratuitousAnnouncements,
-  restartBursts,
+  restartAnnouncementBursts,
   type AnnouncementBursts,
-  updateBursts,
-  getNextBurstDelayMs,
+  updateAnnouncementBursts,
+  getNextAnnouncementDelayMs,
   takeDueAnnouncements,
 } from "./bursts.ts"
-import { type FrameCounts, FrameCounter } from "./counts.ts"
-import type { Layer2Address, LivenessConfig } from "./messages.ts"
-import { LinkActivity } from "./link-activity.ts"
+import { type ArpNdpFrameCounts, ArpNdpFrameCounter } from "./counts.ts"
+import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
+import { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
-import { type NeighborProtocol, Responder } from "./responder.ts"
-import { toRankedAddress } from "./ranked-address.ts"
-import { livenessActor, type LivenessMessage, type LivenessActorReport, type LivenessOutput } from "./watch.ts"
-import { noOverrides } from "./overrides.ts"
+import { type NeighborProtocol, ArpNdpResponder } from "./responder.ts"
+import { toAddressElectionRank } from "./ranked-address.ts"
+import {
+  livenessActor,
+  type LivenessActorMessage,
+  type LivenessActorReport,
+  type LivenessActorOutput,
+} from "./watch.ts"
+import { noElectionOverrides } from "./overrides.ts"
 
-export interface InterfaceConfig {
+export interface InterfaceActorConfig {
   readonly settings: InterfaceAnnouncementSettings
   readonly resources: SharedLayer2Resources
-  readonly parent: ActorRef<InterfaceReport | LivenessActorReport>
+  readonly parent: ActorRef<InterfaceActorReport | LivenessActorReport>
   /** The election results by address, shared by all interfaces. After each change, the parent actor sends a `desired` message. */
-  readonly table: ReadonlyMap<Ip, Layer2Address>
+  readonly table: ReadonlyMap<Ip, Layer2AddressRole>
   readonly isOwnMac: (mac: string) => boolean
 }
 
-export type InterfaceReport =
-  | { readonly kind: "counted"; readonly counts: FrameCounts }
+export type InterfaceActorReport =
+  | { readonly kind: "counted"; readonly counts: ArpNdpFrameCounts }
   | { readonly kind: "interface-handed-over"; readonly name: string }
   | { readonly kind: "watch-changed"; readonly name: string; readonly isWatching: boolean }
 
@@ -63,16 +68,16 @@ export interface InterfaceDesiredState {
    * The configuration of the interface's failure detection, or undefined to disable it. `frozen` stops failure detection, but
    * the interface keeps answering for the same addresses.
    */
-  readonly watch: LivenessConfig | "frozen" | undefined
+  readonly watch: Layer2LivenessConfig | "frozen" | undefined
   /**
    * The addresses that this interface had taken over before its actor was restarted. Ignored if failure detection is
    * already running.
    */
   readonly taken: ReadonlySet<Ip> | undefined
 }
-export type InterfaceMessage =
+export type InterfaceActorMessage =
   | InterfaceDesiredState
-  | LivenessOutput
+  | LivenessActorOutput
   | { readonly kind: "watch-started" }
   | { readonly kind: "watch-late" }
   | { readonly kind: "burst" }
@@ -81,10 +86,10 @@ export type InterfaceMessage =
   | { readonly kind: "await-hand-over"; readonly name: string }
   | { readonly kind: "failed"; readonly error: Error }
 
-export interface InterfaceState {
-  readonly config: InterfaceConfig
-  readonly frameCounter: FrameCounter
-  readonly activity: LinkActivity
+export interface InterfaceActorState {
+  readonly config: InterfaceActorConfig
+  readonly frameCounter: ArpNdpFrameCounter
+  readonly activity: LinkActivityTracker
   readonly desired: InterfaceDesiredState | undefined
   /** Where this node announces each address according to the election, without the overrides of failure detection. */
   readonly answers: Map<Ip, AnnouncementLocation>
@@ -96,17 +101,17 @@ export interface InterfaceState {
   /** The addresses that the interface's failure detection actor tracks. */
   readonly watched: Set<Ip>
   readonly isWatchStarted: boolean
-  readonly watch: ActorRef<LivenessMessage> | undefined
+  readonly watch: ActorRef<LivenessActorMessage> | undefined
   readonly generation: number
   readonly overrides: ElectionOverrides
-  readonly responders: Readonly<Partial<Record<NeighborProtocol, Responder>>>
+  readonly responders: Readonly<Partial<Record<NeighborProtocol, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: AnnouncementBursts
   /** The name of this interface, set while the parent actor waits for it to hand its addresses over to other nodes. */
   readonly handingOver?: string
 }
-type Self = Context<InterfaceMessage>
+type Self = Context<InterfaceActorMessage>
 
 /** The delay before new frame counts are sent to the parent. */
 const flushMs = 2000
@@ -116,7 +121,7 @@ const limitRetryMs = 100
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
-export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMessage> = {
+export const layer2InterfaceActor: Actor<InterfaceActorConfig, InterfaceActorState, InterfaceActorMessage> = {
   kind: "interface",
   supervision: {
     strategy: "one_for_one",
@@ -126,10 +131,10 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
   },
   start: (config, context) => ({
     config,
-    frameCounter: new FrameCounter((isUrgent) =>
+    frameCounter: new ArpNdpFrameCounter((isUrgent) =>
       context.timers.set("flush", isUrgent ? urgentFlushMs : flushMs, { kind: "flush" }),
     ),
-    activity: new LinkActivity(),
+    activity: new LinkActivityTracker(),
     desired: undefined,
     answers: new Map(),
     waiting: undefined,
@@ -137,7 +142,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
     isWatchStarted: false,
     watch: undefined,
     generation: 0,
-    overrides: noOverrides,
+    overrides: noElectionOverrides,
     responders: {},
     announced: new Set(),
     bursts: new Map(),
@@ -178,7 +183,7 @@ export const interfaceActor: Actor<InterfaceConfig, InterfaceState, InterfaceMes
  * Applies a new desired state. The failure detection actor sees new election results first, so that this node never announces
  * an address that another node still holds.
  */
-function applyDesired(before: InterfaceState, message: InterfaceDesiredState, context: Self): InterfaceState {
+function applyDesired(before: InterfaceActorState, message: InterfaceDesiredState, context: Self): InterfaceActorState {
   const { config, watched, answers } = before
   const { link, taken } = message
   const livenessConfig = message.watch === "frozen" ? undefined : message.watch
@@ -192,7 +197,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
     const answer = getAnnouncementLocation(link.name, address)
     if (answer === answers.get(ip)) waiting.delete(ip)
     else waiting.set(ip, answer)
-    if (livenessConfig !== undefined && toRankedAddress(message, livenessConfig, ip, address) !== undefined)
+    if (livenessConfig !== undefined && toAddressElectionRank(message, livenessConfig, ip, address) !== undefined)
       watched.add(ip)
     else watched.delete(ip)
   }
@@ -210,7 +215,7 @@ function applyDesired(before: InterfaceState, message: InterfaceDesiredState, co
   }
   if (!isWatching) {
     if (state.watch !== undefined) context.stop(state.watch)
-    const overrides = message.watch === "frozen" ? state.overrides : noOverrides
+    const overrides = message.watch === "frozen" ? state.overrides : noElectionOverrides
     return commit({ ...state, watch: undefined, isWatchStarted: false }, overrides, context)
   }
   const next = { ...state, watch: state.watch ?? spawnWatch(state, context), generation: state.generation + 1 }
@@ -230,16 +235,16 @@ const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
  * Applies the pending election results in `state.waiting`, so that the interface starts or stops answering for those
  * addresses.
  */
-function commit(state: InterfaceState, overrides: ElectionOverrides, context: Self): InterfaceState {
+function commit(state: InterfaceActorState, overrides: ElectionOverrides, context: Self): InterfaceActorState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
   return reconcile({ ...state, waiting: undefined }, overrides, state.waiting?.keys() ?? [], context)
 }
 
 function spawnWatch(
-  { config: { parent, isOwnMac, resources }, activity }: InterfaceState,
+  { config: { parent, isOwnMac, resources }, activity }: InterfaceActorState,
   context: Self,
-): ActorRef<LivenessMessage> {
+): ActorRef<LivenessActorMessage> {
   return context.spawn({
     id: "watch",
     actor: livenessActor,
@@ -249,13 +254,13 @@ function spawnWatch(
 }
 
 /** Sends the `changed` addresses to the failure detection actor, or all addresses if `changed` is undefined. */
-function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, context: Self): void {
+function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefined, context: Self): void {
   const { desired, watch, watched, generation, config } = state
   if (watch === undefined || typeof desired?.watch !== "object") return
   const { link, arp, ndp, watch: livenessConfig } = desired
   const { self, members, liveness, conflictPolicy } = livenessConfig
   const addresses = [...(changed ?? watched)].flatMap(
-    (ip) => toRankedAddress(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
+    (ip) => toAddressElectionRank(desired, livenessConfig, ip, config.table.get(ip)) ?? [],
   )
   const mac = formatMac(link.mac)
   context.send(
@@ -278,8 +283,8 @@ function updateWatch(state: InterfaceState, changed: readonly Ip[] | undefined, 
  * but is no longer elected for, counts as being handed over.
  */
 function getInheritedOverrides(
-  { overrides, announced }: InterfaceState,
-  addresses: readonly RankedAddress[],
+  { overrides, announced }: InterfaceActorState,
+  addresses: readonly AddressElectionRank[],
 ): ElectionOverrides {
   const others = addresses.filter(({ ip, role }) => role !== "own" && announced.has(ip) && !overrides.taken.has(ip))
   if (others.length === 0) return overrides
@@ -290,25 +295,30 @@ function getInheritedOverrides(
 }
 
 function onOverrides(
-  state: InterfaceState,
-  { generation, overrides }: Extract<LivenessOutput, { kind: "overrides" }>,
+  state: InterfaceActorState,
+  { generation, overrides }: Extract<LivenessActorOutput, { kind: "overrides" }>,
   context: Self,
-): InterfaceState {
+): InterfaceActorState {
   if (state.watch === undefined) return state
   return generation === state.generation ? commit(state, overrides, context) : reconcile(state, overrides, [], context)
 }
 
-function reannounce(state: InterfaceState, ips: readonly Ip[], mode: "burst" | "once", context: Self): InterfaceState {
+function reannounce(
+  state: InterfaceActorState,
+  ips: readonly Ip[],
+  mode: "burst" | "once",
+  context: Self,
+): InterfaceActorState {
   const announced = ips.filter((ip) => state.announced.has(ip))
   const nowMs = context.environment.clock.monotonicMs()
   const bursts =
     mode === "burst"
-      ? restartBursts(state.bursts, announced, nowMs)
+      ? restartAnnouncementBursts(state.bursts, announced, nowMs)
       : queueGratuitousAnnouncements(state.bursts, announced)
   return announce({ ...state, bursts }, context)
 }
 
-const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
+const tryAnnounce = ({ responders }: InterfaceActorState, ip: Ip): boolean =>
   responders[getProtocol(ip)]?.announce(ip) !== false
 
 /**
@@ -316,22 +326,22 @@ const tryAnnounce = ({ responders }: InterfaceState, ip: Ip): boolean =>
  * changed.
  */
 function reconcile(
-  state: InterfaceState,
+  state: InterfaceActorState,
   overrides: ElectionOverrides,
   changed: Iterable<Ip>,
   context: Self,
-): InterfaceState {
+): InterfaceActorState {
   const { desired, answers, announced } = state
   if (desired === undefined) return state
   const arp = ensureResponder("arp", state, desired, context)
   const ndp = ensureResponder("ndp", state, desired, context)
-  const responders: InterfaceState["responders"] = omitUndefined({ arp, ndp })
-  const effective = { get: (ip: Ip) => applyOverrides(answers.get(ip), ip, overrides) }
+  const responders: InterfaceActorState["responders"] = omitUndefined({ arp, ndp })
+  const effective = { get: (ip: Ip) => applyElectionOverrides(answers.get(ip), ip, overrides) }
   for (const responder of Object.values(responders)) responder.answers = effective
   const hasSameSockets = arp === state.responders.arp && ndp === state.responders.ndp
-  const all = hasSameSockets ? [] : [...answers.keys(), ...diffOverrides(noOverrides, overrides)]
+  const all = hasSameSockets ? [] : [...answers.keys(), ...diffElectionOverrides(noElectionOverrides, overrides)]
   const [ended, started] = [new Set<Ip>(), new Set<Ip>()]
-  for (const ip of new Set([...changed, ...diffOverrides(state.overrides, overrides), ...all])) {
+  for (const ip of new Set([...changed, ...diffElectionOverrides(state.overrides, overrides), ...all])) {
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
@@ -345,11 +355,11 @@ function reconcile(
   }
   const next = { ...state, overrides, responders }
   if (ended.size + started.size === 0) return reportHandOverEnd(next, context)
-  const bursts = updateBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
+  const bursts = updateAnnouncementBursts(state.bursts, ended, started, context.environment.clock.monotonicMs())
   return reportHandOverEnd(announce({ ...next, bursts }, context), context)
 }
 
-function reportHandOverEnd(state: InterfaceState, context: Self): InterfaceState {
+function reportHandOverEnd(state: InterfaceActorState, context: Self): InterfaceActorState {
   const { handingOver: name, waiting, overrides, ...rest } = state
   if (name === undefined || waiting !== undefined || overrides.handingOver !== undefined) return state
   context.send(state.config.parent, { kind: "interface-handed-over", name })
@@ -364,10 +374,10 @@ const getProtocol = (ip: Ip): NeighborProtocol => (getIpFamily(ip) === "ipv4" ? 
  */
 function ensureResponder(
   protocol: NeighborProtocol,
-  state: InterfaceState,
+  state: InterfaceActorState,
   desired: InterfaceDesiredState,
   context: Self,
-): Responder | undefined {
+): ArpNdpResponder | undefined {
   const { link } = desired
   const current = state.responders[protocol]
   const isReusable = current?.open === true && current.index === link.index && areBytesEqual(current.mac, link.mac)
@@ -378,7 +388,7 @@ function ensureResponder(
   const onFailure = (error: Error) => context.send(context.self, { kind: "failed", error })
   const responder = isReusable
     ? current
-    : new Responder(protocol, link, {
+    : new ArpNdpResponder(protocol, link, {
         environment,
         log,
         frameCounter: state.frameCounter,
@@ -391,18 +401,18 @@ function ensureResponder(
   return responder.open ? responder : undefined
 }
 
-function announce(state: InterfaceState, context: Self): InterfaceState {
+function announce(state: InterfaceActorState, context: Self): InterfaceActorState {
   const nowMs = context.environment.clock.monotonicMs()
   const { bursts, isLimited } = takeDueAnnouncements(state.bursts, nowMs, state.config.settings.repeatMs, (ip) =>
     tryAnnounce(state, ip),
   )
-  const waitMs = isLimited ? limitRetryMs : getNextBurstDelayMs(bursts, context.environment.clock.monotonicMs())
+  const waitMs = isLimited ? limitRetryMs : getNextAnnouncementDelayMs(bursts, context.environment.clock.monotonicMs())
   if (waitMs === undefined) context.timers.cancel("burst")
   else context.timers.set("burst", waitMs, { kind: "burst" })
   return { ...state, bursts }
 }
 
-function flush({ frameCounter, config }: InterfaceState, context: Self): void {
+function flush({ frameCounter, config }: InterfaceActorState, context: Self): void {
   const counts = frameCounter.take()
   if (counts !== undefined) context.send(config.parent, { kind: "counted", counts })
 }

@@ -1,24 +1,24 @@
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../common/collections.ts"
-import { noLivenessCounts } from "../../cluster/liveness/state.ts"
+import { emptyLivenessCounts } from "../../cluster/liveness/state.ts"
 import type { GossipKeys } from "../../cluster/messages.ts"
-import { deriveKeys } from "../../protocols/heartbeat/frame.ts"
+import { deriveHeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel } from "../../supervision/environment.ts"
-import { listRequesters } from "./requesters.ts"
-import { noFrameCounts, FrameTotals } from "./counts.ts"
-import { replyIfHandedOver, addHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
+import type { CancelFunction } from "../../supervision/environment.ts"
+import { listArpNdpRequesters } from "./requesters.ts"
+import { emptyArpNdpFrameCounts, ArpNdpFrameTotals } from "./counts.ts"
+import { notifyWaitersIfHandedOver, addHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
 import {
-  interfaceActor,
-  type InterfaceMessage,
-  type InterfaceReport,
+  layer2InterfaceActor,
+  type InterfaceActorMessage,
+  type InterfaceActorReport,
   type InterfaceAnnouncementSettings,
 } from "./interface.ts"
-import type { Layer2Command, Layer2Report, Layer2Table } from "./messages.ts"
+import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "./messages.ts"
 import {
   summarizeLinks,
   listAnsweringMacs,
@@ -29,9 +29,14 @@ import {
   withMonitoredNodes,
 } from "./report.ts"
 import { SharedLayer2Resources } from "./node-resources.ts"
-import { compileInterfacePattern, type InterfacePattern, decideInterfaceUse, type NamePattern } from "./selection.ts"
-import { countRequests } from "./request-counts.ts"
-import type { ActiveInterface, Layer2State } from "./state.ts"
+import {
+  compileInterfacePattern,
+  type InterfacePatternField,
+  decideInterfaceProtocols,
+  type InterfaceNamePattern,
+} from "./selection.ts"
+import { countArpNdpRequests } from "./request-counts.ts"
+import type { AnsweringInterface, Layer2State } from "./state.ts"
 import type { LivenessActorReport } from "./watch.ts"
 import { sumLivenessCounts } from "./overrides.ts"
 
@@ -59,9 +64,9 @@ export interface Layer2Config {
 }
 
 /** External commands, and messages from children, timers and link events. */
-export type Layer2Message =
+export type Layer2ActorMessage =
   | Layer2Command
-  | InterfaceReport
+  | InterfaceActorReport
   | LivenessActorReport
   | GossipKeys
   | { readonly kind: "links-changed" }
@@ -69,7 +74,7 @@ export type Layer2Message =
   | { readonly kind: "ready"; readonly name: string }
   | { readonly kind: "report" }
 
-type Self = Context<Layer2Message>
+type Self = Context<Layer2ActorMessage>
 
 /**
  * The interval between scans of the interfaces, as in MetalLB. Scans catch missed link events and retry failed sockets.
@@ -89,14 +94,14 @@ const maxSubscribers = 16
  * The root actor of the layer 2 thread. It holds the election result for each address, and supervises one actor per
  * interface.
  */
-export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
+export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> = {
   kind: "layer2",
   start(config, context) {
     const exclude = compileOrThrow("excludeInterfaces", config.excludeInterfaces)
     context.send(context.self, { kind: "scan" })
     const table: Layer2State["table"] = new DesiredStateReplica()
     return {
-      useOf: memoize((link) => decideInterfaceUse(link, exclude).decision),
+      useOf: memoize((link) => decideInterfaceProtocols(link, exclude).decision),
       resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
@@ -112,8 +117,8 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       answering: new Map(),
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
-      totals: new FrameTotals(table.entries),
-      livenessTotals: noLivenessCounts,
+      totals: new ArpNdpFrameTotals(table.entries),
+      livenessTotals: emptyLivenessCounts,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
@@ -134,7 +139,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
       case "links-changed":
         return onLinksChanged(state, context)
       case "keys":
-        state.resources.keys = deriveKeys(message.keys)
+        state.resources.keys = deriveHeartbeatKeys(message.keys)
         return state
       case "scan":
         context.timers.set("scan", Math.max(scanEveryMs, scanMsPerInterface * state.answering.size), message)
@@ -148,13 +153,13 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
         const handingOver = addHandOverWaiter(state.handingOver, message.replyTo, answering.keys())
-        return { ...state, handingOver: replyIfHandedOver(handingOver, context) }
+        return { ...state, handingOver: notifyWaitersIfHandedOver(handingOver, context) }
       }
       case "get-request-counts": {
         const { addresses, replyTo } = message
         const nowMs = context.environment.clock.monotonicMs()
-        const requests = countRequests(state.totals.counts, addresses, nowMs)
-        const requesters = listRequesters(state.totals.counts.requesters, addresses, nowMs)
+        const requests = countArpNdpRequests(state.totals.counts, addresses, nowMs)
+        const requesters = listArpNdpRequesters(state.totals.counts.requesters, addresses, nowMs)
         context.send(replyTo, { kind: "request-counts", requests, requesters })
         return state
       }
@@ -172,7 +177,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
         // A failure detection actor sends a last report when it stops. Do not keep that report as the interface's current state.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
-        state.totals.add({ ...noFrameCounts, dropped: message.dropped })
+        state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
         return scheduleReport(
           { ...state, watchReports, livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts) },
           context,
@@ -197,7 +202,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2Message> = {
   stop: (state) => state.stopWatching?.(),
 }
 
-function compileOrThrow(field: InterfacePattern, pattern: string | undefined): NamePattern | undefined {
+function compileOrThrow(field: InterfacePatternField, pattern: string | undefined): InterfaceNamePattern | undefined {
   const result = compileInterfacePattern(field, pattern)
   if (!result.ok) throw new Error(`${result.error.field}: ${result.error.message}`)
   return result.value
@@ -226,17 +231,17 @@ function publishNodes(state: Layer2State, context: Self): Layer2State {
 
 const onHandedOver = (state: Layer2State, name: string, context: Self): Layer2State => ({
   ...state,
-  handingOver: replyIfHandedOver(finishInterfaceHandOver(state.handingOver, name), context),
+  handingOver: notifyWaitersIfHandedOver(finishInterfaceHandOver(state.handingOver, name), context),
 })
 
-function watchLinks(context: Self): Cancel | undefined {
+function watchLinks(context: Self): CancelFunction | undefined {
   const watch = context.environment.packets.watchInterfaces(() => context.send(context.self, { kind: "links-changed" }))
   if (watch.ok) return watch.value
   context.log.error("couldn't watch interfaces", { op: "watchInterfaces", error: watch.error.message })
   return undefined
 }
 
-function updateTable(state: Layer2State, { update, taken }: Layer2Table, context: Self): Layer2State {
+function updateTable(state: Layer2State, { update, taken }: Layer2AddressTableUpdate, context: Self): Layer2State {
   const { table, totals } = state
   const previous = table.apply(update, context)
   if (previous === undefined) return state
@@ -300,7 +305,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     state.watching.delete(name)
   }
   const watchReports = new Map([...state.watchReports].filter(([name]) => names.has(name)))
-  const answering = new Map<string, ActiveInterface>()
+  const answering = new Map<string, AnsweringInterface>()
   for (const { link, use } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
@@ -322,7 +327,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     answering,
     macs,
     watchReports,
-    handingOver: replyIfHandedOver(interfaceNames, context),
+    handingOver: notifyWaitersIfHandedOver(interfaceNames, context),
   }
   state.ownMacs.clear()
   // Include the MACs of bond members, because a bond in balance-alb mode puts them into ARP replies.
@@ -340,10 +345,10 @@ function spawn(
   { settingsOf: compileInterfaceSettings, table, ownMacs, resources }: Layer2State,
   name: string,
   context: Self,
-): ActorRef<InterfaceMessage> {
+): ActorRef<InterfaceActorMessage> {
   return context.spawn({
     id: name,
-    actor: interfaceActor,
+    actor: layer2InterfaceActor,
     config: {
       parent: context.self,
       settings: compileInterfaceSettings(name),
@@ -355,7 +360,7 @@ function spawn(
   })
 }
 
-function isSameUse(before: ActiveInterface | undefined, now: ActiveInterface): boolean {
+function isSameUse(before: AnsweringInterface | undefined, now: AnsweringInterface): boolean {
   if (before === undefined) return false
   const { link, arp, ndp } = before
   if (link === now.link) return true

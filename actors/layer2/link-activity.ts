@@ -9,7 +9,7 @@ const sampleIntervalMs = 100
  * Tracks whether an interface still receives ARP or NDP packets. A node that cannot ask another speaker uses this to tell a
  * peer's failure from a failure of its own link.
  */
-export class LinkActivity {
+export class LinkActivityTracker {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
   /**

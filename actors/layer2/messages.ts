@@ -1,16 +1,21 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { LivenessEvent, LivenessCounts, SegmentMember, MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type {
+  LivenessEvent,
+  LivenessCounts,
+  SegmentGossipMember,
+  MonitoredNodes,
+} from "../../cluster/liveness/state.ts"
 import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
-import type { SubscribeKeys } from "../../cluster/messages.ts"
-import type { RequestCounters } from "../../diagnosis/observations.ts"
+import type { GossipKeySubscription } from "../../cluster/messages.ts"
+import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { StateUpdate } from "../../supervision/desired-state.ts"
+import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { RecentRequester } from "./requesters.ts"
+import type { RecentArpNdpRequester } from "./requesters.ts"
 
 /** Commands for the layer 2 thread. */
 export type Layer2Command =
-  | Layer2Table
+  | Layer2AddressTableUpdate
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2Event> }
@@ -22,21 +27,21 @@ export type Layer2Command =
    */
   | { readonly kind: "leaving" }
   /** Asks for a `handed-over` reply when this node has stopped answering for all addresses that it lost in the election. */
-  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<HandOverReply> }
+  | { readonly kind: "await-hand-over"; readonly replyTo: ActorRef<AddressHandOverReply> }
   /** Asks how many ARP and NDP requests this node has received for these addresses. `troupe diagnose` uses the counts. */
   | {
       readonly kind: "get-request-counts"
       readonly addresses: readonly Ip[]
-      readonly replyTo: ActorRef<RequestCountsReply>
+      readonly replyTo: ActorRef<ArpNdpRequestCountsReply>
     }
 
 /**
  * An update of the address table, which lists the addresses that this node is elected for or is a standby for. The layer 2
  * thread announces each address that this node is newly elected for.
  */
-export interface Layer2Table {
+export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: StateUpdate<Layer2TableHeader, Ip, Layer2Address>
+  readonly update: DesiredStateUpdate<Layer2TableSettings, Ip, Layer2AddressRole>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. Set only after a
    * restart.
@@ -45,25 +50,25 @@ export interface Layer2Table {
 }
 
 /** The settings in the address table that apply to all addresses. */
-export interface Layer2TableHeader {
-  readonly livenessConfig?: LivenessConfig
+export interface Layer2TableSettings {
+  readonly livenessConfig?: Layer2LivenessConfig
 }
 
 /** The numbers of ARP and NDP requests for some addresses, in reply to a `get-request-counts` message. */
-export interface RequestCountsReply {
+export interface ArpNdpRequestCountsReply {
   readonly kind: "request-counts"
-  readonly requests: readonly RequestCounters[]
+  readonly requests: readonly NeighborRequestCounters[]
   /** Hosts that have recently requested these addresses. */
-  readonly requesters: readonly RecentRequester[]
+  readonly requesters: readonly RecentArpNdpRequester[]
 }
 
 /** Confirms that this node has stopped answering for the addresses that it lost. It is the reply to `await-hand-over`. */
-export interface HandOverReply {
+export interface AddressHandOverReply {
   readonly kind: "handed-over"
 }
 
 /** This node's role in the layer 2 election for one address, and the interfaces on which it answers. */
-export interface Layer2Address {
+export interface Layer2AddressRole {
   /**
    * This node's role in the election for the address:
    * - `own`: this node is the leader and answers.
@@ -90,7 +95,7 @@ export interface Layer2Address {
  * The configuration of heartbeats and address conflict detection. Without it, ARP and NDP announcements of other hosts are
  * ignored.
  */
-export interface LivenessConfig {
+export interface Layer2LivenessConfig {
   /** This node's name. */
   readonly self: string
   /** Enables failure detection by heartbeats. If false, gossip alone decides, but conflicts are still detected. */
@@ -100,14 +105,14 @@ export interface LivenessConfig {
    * second conflict.
    */
   readonly conflictPolicy: "defend" | "cease"
-  readonly members: readonly SegmentMember[]
+  readonly members: readonly SegmentGossipMember[]
   /** The interfaces on which this node monitors other speakers, even if it has no address there. */
   readonly watchesNodesOn?: "all" | readonly string[]
   /**
    * The gossip actor, which provides the keys that authenticate heartbeats. If gossip is disabled, it is absent, and neither
    * failures nor address conflicts are detected.
    */
-  readonly gossip?: ActorRef<SubscribeKeys>
+  readonly gossip?: ActorRef<GossipKeySubscription>
 }
 
 /**
@@ -136,11 +141,11 @@ export interface Layer2Report {
   readonly gratuitousSent: Readonly<Record<string, number>>
   /** The number of dropped frames by reason. Absent if there are none. */
   readonly dropped?: Readonly<Record<string, number>>
-  readonly liveness?: LivenessReport
+  readonly liveness?: Layer2LivenessReport
 }
 
 /** The state of failure detection on all interfaces. */
-export interface LivenessReport {
+export interface Layer2LivenessReport {
   readonly counts: LivenessCounts
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>

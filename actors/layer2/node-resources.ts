@@ -1,9 +1,9 @@
-import { RateWindow } from "../../common/rate-window.ts"
+import { SlidingWindowRateLimiter } from "../../common/rate-window.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { HeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
 /**
@@ -19,17 +19,17 @@ const checkIntervalMs = 1000
 const unsolicitedShare = 2 / 3
 
 /** The lowest packet limit that leaves room for the two frames of an ARP announcement. */
-export const minPacketsPerSecond = 3
+export const minArpNdpRateLimit = 3
 
 /** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */
 export class SharedLayer2Resources {
   /** Heartbeat keys. Empty until the gossip actor has sent its keys. */
   keys: HeartbeatKeys = []
-  readonly #clock: Environment["clock"]
+  readonly #clock: ActorEnvironment["clock"]
   readonly #maxPacketsPerSecond: number | undefined
   /** The packet rate of each switch port, by MAC. VLAN interfaces share the MAC and the switch port of their parent. */
-  readonly #ports = new Map<string, RateWindow>()
-  readonly #requests = new RateWindow()
+  readonly #ports = new Map<string, SlidingWindowRateLimiter>()
+  readonly #requests = new SlidingWindowRateLimiter()
   #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
   #nextCheckMs = 0
 
@@ -37,7 +37,7 @@ export class SharedLayer2Resources {
    * Creates the shared resources. `maxPacketsPerSecond` limits ARP and NDP for each switch port; undefined means no
    * limit.
    */
-  constructor(clock: Environment["clock"], maxPacketsPerSecond: number | undefined) {
+  constructor(clock: ActorEnvironment["clock"], maxPacketsPerSecond: number | undefined) {
     this.#clock = clock
     this.#maxPacketsPerSecond = maxPacketsPerSecond
   }
@@ -74,7 +74,7 @@ export class SharedLayer2Resources {
     if (kind === "request" && !this.#requests.tryAdd(this.#clock.monotonicMs(), maxRequestsPerSecond)) return false
     const limit = this.#maxPacketsPerSecond
     if (limit === undefined) return true
-    const port = this.#ports.get(mac) ?? new RateWindow()
+    const port = this.#ports.get(mac) ?? new SlidingWindowRateLimiter()
     this.#ports.set(mac, port)
     return port.tryAdd(
       this.#clock.monotonicMs(),

@@ -1,13 +1,13 @@
 import type { ElectionOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
-import { failureCauses } from "../../protocols/heartbeat/message.ts"
+import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** The empty set of overrides: no address is taken over or yielded, so the interface follows the election. */
-export const noOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
+export const noElectionOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of failure detection counters. */
 export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
-  for (const cause of failureCauses)
+  for (const cause of nodeFailureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]
   for (const name of Object.keys(b) as (keyof typeof b)[]) sum[name] += b[name]
   return sum

@@ -1,20 +1,20 @@
-import type { RankedAddress } from "../../cluster/liveness/state.ts"
+import type { AddressElectionRank } from "../../cluster/liveness/state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import { includesInterface } from "./answers.ts"
-import type { Layer2Address, LivenessConfig } from "./messages.ts"
+import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
 
 /**
  * Converts an election result into the input for one interface's failure detection. Returns undefined if the address does not
  * need to be tracked on that interface.
  */
-export function toRankedAddress(
+export function toAddressElectionRank(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },
-  livenessConfig: LivenessConfig,
+  livenessConfig: Layer2LivenessConfig,
   ip: Ip,
-  address: Layer2Address | undefined,
-): RankedAddress | undefined {
+  address: Layer2AddressRole | undefined,
+): AddressElectionRank | undefined {
   if (address === undefined || !includesInterface(address.interfaces, link.name)) return undefined
   if (!(getIpFamily(ip) === "ipv4" ? arp : ndp)) return undefined
   const { role, ahead = [], aheadWithStaleGossip, interfacesOf } = address

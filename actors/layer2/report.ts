@@ -6,7 +6,7 @@ import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
 import { collectSubnets, getLinkSubnets } from "./subnets.ts"
-import type { InterfaceNodesReport } from "./watch.ts"
+import type { InterfaceMonitoredNodesReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
 export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(mac))
@@ -44,7 +44,7 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
 /** Stores the monitored nodes of one interface. Empty entries are removed, because Pod interfaces come and go. */
 export function withMonitoredNodes(
   before: Layer2State["monitoredNodes"],
-  { name, nodes }: InterfaceNodesReport,
+  { name, nodes }: InterfaceMonitoredNodesReport,
 ): Layer2State["monitoredNodes"] {
   const next = new Map(before)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)

@@ -1,13 +1,13 @@
-import type { RequestCounters } from "../../diagnosis/observations.ts"
+import type { NeighborRequestCounters } from "../../diagnosis/observations.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { FrameCounts } from "./counts.ts"
+import type { ArpNdpFrameCounts } from "./counts.ts"
 
 /** Returns the numbers of ARP and NDP requests and replies for each address, including the probes that other speakers sent. */
-export const countRequests = (
-  { requestsReceived, responsesSent, inquiries }: FrameCounts,
+export const countArpNdpRequests = (
+  { requestsReceived, responsesSent, inquiries }: ArpNdpFrameCounts,
   addresses: readonly Ip[],
   nowMs: number,
-): readonly RequestCounters[] =>
+): readonly NeighborRequestCounters[] =>
   addresses.map((address) => ({
     address,
     requestsReceived: requestsReceived.get(address) ?? 0,

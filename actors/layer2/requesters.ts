@@ -1,42 +1,42 @@
 import type { Ip } from "../../protocols/ip.ts"
 
 /** A host that has sent an ARP request or Neighbor Solicitation for a service address. */
-export interface Requester {
+export interface ArpNdpRequester {
   readonly ip: Ip
   readonly mac: string
   readonly atMs: number
 }
 
 /** A host that recently sent an ARP or NDP request for a Service address, as reported to `troupe diagnose`. */
-export interface RecentRequester extends Omit<Requester, "atMs"> {
+export interface RecentArpNdpRequester extends Omit<ArpNdpRequester, "atMs"> {
   /** The requested service address. */
   readonly address: Ip
   readonly lastAgoMs: number
 }
 
 /** The hosts that sent an ARP or NDP request, by Service address, newest last. */
-export type RequestersByAddress = ReadonlyMap<Ip, readonly Requester[]>
+export type ArpNdpRequestersByAddress = ReadonlyMap<Ip, readonly ArpNdpRequester[]>
 
 /**
  * The maximum number of hosts that are remembered as senders of ARP or NDP requests for one address. The speaker that checks
  * the address's reachability counts as one.
  */
-export const maxRequesters = 8
+export const maxArpNdpRequestersPerAddress = 8
 
 /** Adds the senders of ARP and NDP requests in `more` to `known`, and keeps the newest senders for each address. */
-export function addRequesters(known: Map<Ip, readonly Requester[]>, more: RequestersByAddress): void {
+export function addArpNdpRequesters(known: Map<Ip, readonly ArpNdpRequester[]>, more: ArpNdpRequestersByAddress): void {
   for (const [address, newer] of more) {
     const older = (known.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
-    known.set(address, [...older, ...newer].slice(-maxRequesters))
+    known.set(address, [...older, ...newer].slice(-maxArpNdpRequestersPerAddress))
   }
 }
 
 /** Returns the hosts that recently sent an ARP or NDP request for one of `addresses`. */
-export const listRequesters = (
-  requesters: RequestersByAddress,
+export const listArpNdpRequesters = (
+  requesters: ArpNdpRequestersByAddress,
   addresses: readonly Ip[],
   nowMs: number,
-): readonly RecentRequester[] =>
+): readonly RecentArpNdpRequester[] =>
   addresses.flatMap((address) =>
     (requesters.get(address) ?? []).map(({ ip, mac, atMs }) => ({
       address,

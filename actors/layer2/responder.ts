@@ -1,24 +1,24 @@
-import { NameIndex, takeSetValues } from "../../common/collections.ts"
+import { NamesByKeyIndex, drainSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
-import type { ResponderTable } from "../../protocols/ethernet/answers.ts"
+import type { AnnouncedAddressLookup } from "../../protocols/ethernet/answers.ts"
 import { formatMac, isGroupMac } from "../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
+import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../protocols/ndp/respond.ts"
-import { carriesNonce } from "../../protocols/ndp/solicitation.ts"
+import { hasNdpNonceOption } from "../../protocols/ndp/solicitation.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type {
   NetworkError,
   NetworkInterface,
   PacketFilter,
   PacketSocket,
-  Environment,
+  ActorEnvironment,
 } from "../../supervision/environment.ts"
-import type { FrameCounter } from "./counts.ts"
-import type { LinkActivity } from "./link-activity.ts"
+import type { ArpNdpFrameCounter } from "./counts.ts"
+import type { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 
 /** The codecs and log fields of each protocol. */
@@ -37,20 +37,20 @@ const protocols = {
     label: "NDP",
     frames: "neighbour-solicitation",
     respond: respondToNdp,
-    announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedFrame(mac, ip)],
+    announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedAdvertisementFrame(mac, ip)],
     ignoreOp: "ndpRequestIgnore",
     replyOp: "ndpReply",
-    isInquiry: carriesNonce,
+    isInquiry: hasNdpNonceOption,
     senderKey: "senderLLAddr",
   },
 } as const
 export type NeighborProtocol = keyof typeof protocols
 
-export interface ResponderOptions {
-  readonly environment: Environment
+export interface ArpNdpResponderOptions {
+  readonly environment: ActorEnvironment
   readonly log: Log
-  readonly frameCounter: FrameCounter
-  readonly activity: LinkActivity
+  readonly frameCounter: ArpNdpFrameCounter
+  readonly activity: LinkActivityTracker
   readonly resources: SharedLayer2Resources
   readonly receive: PacketFilter["receive"] | undefined
   /** Called if handling a frame throws, so that the actor can crash. */
@@ -73,21 +73,21 @@ const errorLogIntervalMs = 1000
  * Answers either ARP or NDP requests on one interface. Frames are handled in the socket callback and bypass the actor's
  * mailbox.
  */
-export class Responder {
+export class ArpNdpResponder {
   readonly index: number
   readonly mac: Uint8Array
-  answers: ResponderTable = new Map()
+  answers: AnnouncedAddressLookup = new Map()
   readonly #name: string
   readonly #macText: string
   readonly #protocol: (typeof protocols)[NeighborProtocol]
-  readonly #setup: ResponderOptions
+  readonly #setup: ArpNdpResponderOptions
   /** The addresses that need each solicited-node group. */
-  readonly #listeners = new NameIndex<Ip>()
+  readonly #listeners = new NamesByKeyIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
 
-  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ResponderOptions) {
+  constructor(protocol: NeighborProtocol, link: NetworkInterface, setup: ArpNdpResponderOptions) {
     this.index = link.index
     this.mac = link.mac
     this.#name = link.name
@@ -139,7 +139,7 @@ export class Responder {
 
   /** Tries again to join the multicast groups that could not be joined earlier. */
   retryGroups(): void {
-    for (const group of takeSetValues(this.#failedGroups)) this.#join(group)
+    for (const group of drainSet(this.#failedGroups)) this.#join(group)
   }
 
   #join(group: Ip): void {

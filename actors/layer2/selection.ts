@@ -28,9 +28,9 @@ const silent = { isPresent: true, arp: false, ndp: false }
  * Decides whether an interface answers ARP and NDP, by MetalLB's rules and in their order. An interface needs no IPv4
  * address to answer ARP (VLAN interfaces without addresses work); for NDP it needs a usable IPv6 link-local address.
  */
-export function decideInterfaceUse(
+export function decideInterfaceProtocols(
   link: NetworkInterface,
-  exclude: NamePattern | undefined,
+  exclude: InterfaceNamePattern | undefined,
 ): Verdict<InterfaceProtocols, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
@@ -53,11 +53,11 @@ function isUsableLinkLocal({ address, tentative }: NetworkInterface["addresses"]
 }
 
 /** A compiled regular expression for interface names. */
-export type NamePattern = Pick<RegExp, "source" | "test">
+export type InterfaceNamePattern = Pick<RegExp, "source" | "test">
 
-export type InterfacePattern = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
-export interface PatternError {
-  readonly field: InterfacePattern
+export type InterfacePatternField = "excludeInterfaces" | "promiscuousInterfaces" | "allMulticastInterfaces"
+export interface InterfacePatternError {
+  readonly field: InterfacePatternField
   readonly pattern: string
   readonly message: string
 }
@@ -67,9 +67,9 @@ export interface PatternError {
  * pattern, which matches no name.
  */
 export function compileInterfacePattern(
-  field: InterfacePattern,
+  field: InterfacePatternField,
   pattern: string | undefined,
-): Result<NamePattern | undefined, PatternError> {
+): Result<InterfaceNamePattern | undefined, InterfacePatternError> {
   if (pattern === undefined || pattern === "") return ok(undefined)
   try {
     const compiled = RE2JS.compile(pattern)

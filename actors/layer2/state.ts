@@ -2,25 +2,25 @@ import type { LivenessCounts, MonitoredNodes } from "../../cluster/liveness/stat
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
-import type { FrameTotals } from "./counts.ts"
-import type { PendingHandOver } from "./handing-over.ts"
-import type { InterfaceMessage, InterfaceAnnouncementSettings } from "./interface.ts"
+import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
+import type { ArpNdpFrameTotals } from "./counts.ts"
+import type { PendingAddressHandOver } from "./handing-over.ts"
+import type { InterfaceActorMessage, InterfaceAnnouncementSettings } from "./interface.ts"
 import type {
-  Layer2Address,
+  Layer2AddressRole,
   Layer2Event,
-  Layer2TableHeader,
+  Layer2TableSettings,
   MonitoredNodesReport,
   Layer2Report,
-  LivenessConfig,
+  Layer2LivenessConfig,
 } from "./messages.ts"
 import type { InterfaceProtocols } from "./selection.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 import type { LivenessCountsReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
-export interface ActiveInterface {
-  readonly child: ActorRef<InterfaceMessage>
+export interface AnsweringInterface {
+  readonly child: ActorRef<InterfaceActorMessage>
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
@@ -31,8 +31,8 @@ export interface Layer2State {
   readonly useOf: (link: NetworkInterface) => InterfaceProtocols
   readonly resources: SharedLayer2Resources
   readonly settingsOf: (name: string) => InterfaceAnnouncementSettings
-  readonly stopWatching: Cancel | undefined
-  readonly table: DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>
+  readonly stopWatching: CancelFunction | undefined
+  readonly table: DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
    * the next election results arrive.
@@ -44,17 +44,17 @@ export interface Layer2State {
    * The MACs of the answering interfaces and of all ports of bonds and bridges. The interface actors share this set.
    */
   readonly ownMacs: Set<string>
-  readonly livenessConfig: LivenessConfig | undefined
+  readonly livenessConfig: Layer2LivenessConfig | undefined
   readonly isLeaving: boolean
   /** Interfaces that are administratively down or have no carrier. */
   readonly down: readonly NetworkInterface[]
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
-  readonly answering: ReadonlyMap<string, ActiveInterface>
+  readonly answering: ReadonlyMap<string, AnsweringInterface>
   /** The MACs of the answering interfaces, in the order of `listAnsweringMacs`. */
   readonly macs: readonly string[]
   readonly scannedMs: number
-  readonly totals: FrameTotals
+  readonly totals: ArpNdpFrameTotals
   readonly livenessTotals: LivenessCounts
   /** The last report of each interface's failure detection actor. */
   readonly watchReports: ReadonlyMap<string, Pick<LivenessCountsReport, "overrides" | "reachability" | "heartbeats">>
@@ -65,5 +65,5 @@ export interface Layer2State {
   readonly monitoredNodes: ReadonlyMap<string, MonitoredNodes>
   /** The actor that subscribes to the state of the monitored nodes. */
   readonly nodeWatch: ActorRef<MonitoredNodesReport> | undefined
-  readonly handingOver: PendingHandOver | undefined
+  readonly handingOver: PendingAddressHandOver | undefined
 }

@@ -1,15 +1,15 @@
-import type { AddressClaim } from "../../cluster/liveness/state.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import type { ArpNdpAddressClaim } from "../../cluster/liveness/state.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { NetworkInterface, PacketFilter, PacketSocketApi, PacketSocket } from "../../supervision/environment.ts"
 
 export interface LivenessSocketHandlers {
-  onClaim(claim: AddressClaim): void
+  onClaim(claim: ArpNdpAddressClaim): void
   /** Called for each heartbeat frame. The bytes are valid only during the call. */
   onHeartbeat(frame: Uint8Array): void
   /** Called after each batch of frames. */
@@ -44,15 +44,15 @@ export class LivenessSockets {
       const fields = { op: "openClaimSocket", error: opened.error.message, frames, interface: link.name }
       log.error("failed to open a socket for heartbeats or address conflict detection", fields)
     }
-    const onClaim = (claim: ReturnType<typeof decodeArpClaim | typeof decodeAdvertisementClaim>) => {
+    const onClaim = (claim: ReturnType<typeof decodeArpIpMacBinding | typeof decodeNdpIpMacBinding>) => {
       if (!claim.ok) {
         if (!harmless.has(claim.error.kind)) handlers.onDrop("malformed-claim")
       } else if (isGroupMac(claim.value.mac)) handlers.onDrop("group-claim")
       else handlers.onClaim({ ...claim.value, mac: formatMac(claim.value.mac) })
     }
     open("heartbeat", (bytes) => handlers.onHeartbeat(bytes))
-    if (arp) open("arp-claim", (bytes) => onClaim(decodeArpClaim(bytes)))
-    if (ndp) open("neighbour-advertisement", (bytes) => onClaim(decodeAdvertisementClaim(bytes)))
+    if (arp) open("arp-claim", (bytes) => onClaim(decodeArpIpMacBinding(bytes)))
+    if (ndp) open("neighbour-advertisement", (bytes) => onClaim(decodeNdpIpMacBinding(bytes)))
     this.#sockets.get("neighbour-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
   }
 

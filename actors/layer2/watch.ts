@@ -1,42 +1,42 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ReachabilityResult } from "../../cluster/liveness/reachability.ts"
-import { type HeartbeatStatus, SegmentLiveness } from "../../cluster/liveness/segment.ts"
+import type { ArpNdpReachabilityResult } from "../../cluster/liveness/reachability.ts"
+import { type HeartbeatStatus, SegmentLivenessMonitor } from "../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
-  AddressClaim,
-  SegmentConfig,
+  ArpNdpAddressClaim,
+  SegmentLivenessConfig,
   LivenessEvent,
   LivenessCounts,
-  SegmentMember,
+  SegmentGossipMember,
   MonitoredNodes,
-  SegmentEnvironment,
+  SegmentLivenessEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import type { Cancel, NetworkInterface } from "../../supervision/environment.ts"
+import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2Event } from "./messages.ts"
-import type { LinkActivity } from "./link-activity.ts"
+import type { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 import { LivenessSockets } from "./watch-sockets.ts"
 
 export interface LivenessActorConfig {
-  readonly parent: ActorRef<LivenessOutput>
+  readonly parent: ActorRef<LivenessActorOutput>
   readonly reporter: ActorRef<LivenessActorReport>
-  readonly activity: LinkActivity
+  readonly activity: LinkActivityTracker
   readonly resources: SharedLayer2Resources
   /** Returns true for the MAC of any interface of this node. */
   readonly isOwnMac: (mac: string) => boolean
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceNodesReport
+export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceMonitoredNodesReport
 
 /** Messages from a failure detection actor to its interface actor. */
-export type LivenessOutput =
+export type LivenessActorOutput =
   /**
    * The addresses for which this node deviates from the election. Sent after each change, and in reply to each `desired`
    * message, whose `generation` it repeats.
@@ -51,14 +51,14 @@ export interface LivenessCountsReport {
   /** The counts since the previous report. */
   readonly counts: LivenessCounts
   readonly overrides: ElectionOverrides
-  readonly reachability: ReachabilityResult
+  readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: HeartbeatStatus
   /** The number of invalid frames since the previous report, by reason. */
   readonly dropped: ReadonlyMap<string, number>
 }
 
 /** The nodes that are monitored on one interface. It replaces the previous report. */
-export interface InterfaceNodesReport {
+export interface InterfaceMonitoredNodesReport {
   readonly kind: "interface-nodes"
   readonly name: string
   readonly nodes: MonitoredNodes
@@ -74,34 +74,34 @@ export interface LivenessDesiredState {
   readonly link: NetworkInterface
   readonly arp: boolean
   readonly ndp: boolean
-  readonly desired: SegmentConfig
+  readonly desired: SegmentLivenessConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
   /** The addresses that the interface answered for before this actor started. */
   readonly adopt: ElectionOverrides
 }
 
-export type LivenessMessage =
+export type LivenessActorMessage =
   | LivenessDesiredState
   | { readonly kind: "count" }
   | { readonly kind: "flush" }
   | { readonly kind: "failed"; readonly error: Error }
 
 /** Timeout of a connection to a peer's gossip port. */
-export const portProbeTimeoutMs = 900
+export const gossipPortProbeTimeoutMs = 900
 const countDelayMs = 200
 const countIntervalMs = 10_000
 /** The number of events that are logged at a time, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
-/** Connects a `SegmentLiveness` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
-class Watch implements SegmentEnvironment {
+/** Connects a `SegmentLivenessMonitor` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
+class Watch implements SegmentLivenessEnvironment {
   readonly #config: LivenessActorConfig
-  readonly #context: Context<LivenessMessage>
-  readonly #segment: SegmentLiveness
+  readonly #context: Context<LivenessActorMessage>
+  readonly #segment: SegmentLivenessMonitor
   #current: LivenessDesiredState | undefined
   #sockets: LivenessSockets | undefined
-  #timer: { readonly dueMs: number; readonly cancel: Cancel } | undefined
+  #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of open TCP probes of gossip ports. Node's event loop has to run while there are any. */
   #connections = 0
   readonly #events: LivenessEvent[] = []
@@ -113,11 +113,11 @@ class Watch implements SegmentEnvironment {
   #isFlushQueued = false
   #isStopped = false
 
-  constructor(config: LivenessActorConfig, context: Context<LivenessMessage>) {
+  constructor(config: LivenessActorConfig, context: Context<LivenessActorMessage>) {
     this.#config = config
     this.#context = context
     const { clock, random } = context.environment
-    this.#segment = new SegmentLiveness(this, {
+    this.#segment = new SegmentLivenessMonitor(this, {
       session: random.u32(),
       clockOffsetMs: clock.wallMs() - clock.monotonicMs(),
     })
@@ -189,10 +189,10 @@ class Watch implements SegmentEnvironment {
     if (keys.length > 0) this.#sockets?.sendHeartbeat(encodeHeartbeats(messages, mac, keys))
   }
 
-  probePort({ name, address, port }: SegmentMember): void {
+  probePort({ name, address, port }: SegmentGossipMember): void {
     this.#connections++
     const connection = this.#context.environment.network.connectTcp(
-      { address, port, timeoutMs: portProbeTimeoutMs },
+      { address, port, timeoutMs: gossipPortProbeTimeoutMs },
       {
         opened: () => {
           connection.destroy()
@@ -207,7 +207,7 @@ class Watch implements SegmentEnvironment {
     )
   }
 
-  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentEnvironment["resolve"]> {
+  resolve(ip: Ip, mac: string | undefined): ReturnType<SegmentLivenessEnvironment["resolve"]> {
     if (!this.#config.resources.trySend("request", this.#current?.desired.mac ?? "")) return "limited"
     return this.#sockets?.resolve(ip, mac) === true ? "sent" : "failed"
   }
@@ -272,7 +272,7 @@ class Watch implements SegmentEnvironment {
     })
   }
 
-  #onClaim(claim: AddressClaim): void {
+  #onClaim(claim: ArpNdpAddressClaim): void {
     this.#config.activity.receivedMs = this.nowMs()
     if (!this.#config.isOwnMac(claim.mac)) this.#segment.onClaim(claim)
   }
@@ -341,7 +341,7 @@ class Watch implements SegmentEnvironment {
 }
 
 /** The actor that runs failure detection (`cluster/liveness`) on one interface. It is also called the watch. */
-export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessMessage> = {
+export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessActorMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),
   receive(watch, message) {

@@ -1,15 +1,15 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { GossipCommand, VerifyResult } from "../../cluster/messages.ts"
+import type { GossipCommand, MemberCheckResult } from "../../cluster/messages.ts"
 import {
-  type ProbeRoundResult,
+  type NodeProbeRoundResult,
   nodeProbeTimeoutMs,
-  applyProbeResults,
-  applyHeartbeats,
-  planProbeRound,
-  type NodeWatchSchedule,
-  initialNodeWatch,
-  type ProbeRound,
-  withWatchedNodes,
+  applyNodeProbeResults,
+  applyHeartbeatStatus,
+  planNodeProbeRound,
+  type NodeProbeSchedule,
+  initialNodeProbeSchedule,
+  type NodeProbeRound,
+  withNodesToProbe,
 } from "../../cluster/node-watch/watch.ts"
 import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
@@ -17,7 +17,7 @@ import type { NodeFacts } from "../../config/facts.ts"
 import { isNotReady } from "../../config/node-taints.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type ApiMessage, apiActor } from "../api.ts"
+import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import type { Layer2Command, MonitoredNodesReport } from "../layer2/messages.ts"
 import { probeNodeByTcp } from "./tcp-probe.ts"
 
@@ -44,23 +44,23 @@ export type NodeWatchMessage =
   { readonly kind: "layer2-started" }
 
 type Message =
-  | ApiMessage
+  | KubernetesWatchMessage
   | NodeWatchMessage
   | MonitoredNodesReport
   | { readonly kind: "start-round" }
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
   | { readonly kind: "round-timeout"; readonly round: number }
-  | VerifyResult
+  | MemberCheckResult
 
 interface NodeWatchState {
   readonly config: NodeWatchConfig
   readonly nodes: Map<string, NodeFacts>
-  watch: NodeWatchSchedule
+  watch: NodeProbeSchedule
   /** The next round of probes and its start time. Undefined during a round, and before the Nodes are listed. */
-  planned: { readonly probeRound: ProbeRound; readonly atMs: number } | undefined
+  planned: { readonly probeRound: NodeProbeRound; readonly atMs: number } | undefined
   /** The round of probes that is running, if any. */
-  probeRound: ProbeRound | undefined
+  probeRound: NodeProbeRound | undefined
   /** The number of the current round of probes, so that a late reply does not count for a later round. */
   round: number
   requestedAtMs: number
@@ -81,11 +81,15 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
   start(config, context) {
     const { api, layer2 } = config
     context.send(layer2, { kind: "subscribe-nodes", to: context.self })
-    context.spawn({ id: "api", actor: apiActor, config: { api, watched: { nodes: true }, subscriber: context.self } })
+    context.spawn({
+      id: "api",
+      actor: kubernetesWatchActor,
+      config: { api, watched: { nodes: true }, subscriber: context.self },
+    })
     return {
       config,
       nodes: new Map(),
-      watch: initialNodeWatch,
+      watch: initialNodeProbeSchedule,
       planned: undefined,
       probeRound: undefined,
       round: 0,
@@ -99,7 +103,7 @@ export const nodeWatchActor: Actor<NodeWatchConfig, NodeWatchState, Message> = {
       case "node":
         return onNodeChanged(state, message.name, message.node, context)
       case "synced":
-        schedule(state, planProbeRound(state.watch, getNowMs(context)), context)
+        schedule(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
         return state
       case "layer2-started":
         context.send(state.config.layer2, { kind: "subscribe-nodes", to: context.self })
@@ -139,21 +143,21 @@ function onNodeChanged(state: NodeWatchState, name: string, node: NodeFacts | un
   setOrDelete(nodes, name, node)
   // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
   const probed = [...nodes].flatMap(([key, facts]) => (isNotReady(facts) || facts.internalIPs.length === 0 ? [] : key))
-  state.watch = withWatchedNodes(state.watch, config.nodeName, probed, new Set(nodes.keys()))
-  scheduleEarlier(state, planProbeRound(state.watch, getNowMs(context)), context)
+  state.watch = withNodesToProbe(state.watch, config.nodeName, probed, new Set(nodes.keys()))
+  scheduleEarlier(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
   return state
 }
 
 const getNowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
 function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: Context<Message>): NodeWatchState {
-  const { watch, next } = applyHeartbeats(state.watch, nodes, getNowMs(context))
+  const { watch, next } = applyHeartbeatStatus(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)
   return state
 }
 
-function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Context<Message>): void {
+function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Context<Message>): void {
   state.planned = { probeRound, atMs: getNowMs(context) + probeRound.inMs }
   context.timers.set("start-round", probeRound.inMs, { kind: "start-round" })
 }
@@ -162,7 +166,7 @@ function schedule(state: NodeWatchState, probeRound: ProbeRound, context: Contex
  * Schedules `next` if it would start before the planned round of probes. A running round is cancelled only if `next` probes all
  * ports (`isThorough`) and the running one does not.
  */
-function scheduleEarlier(state: NodeWatchState, next: ProbeRound, context: Context<Message>): void {
+function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state
   const isEarlier =
     probeRound === undefined
@@ -223,8 +227,8 @@ function endRound(state: NodeWatchState, context: Context<Message>): void {
   context.timers.cancel("retry-probes")
   // End the round, so that replies that arrive later are ignored.
   state.probeRound = undefined
-  const answers: ProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
-  const { watch, next, silence } = applyProbeResults(state.watch, answers)
+  const answers: NodeProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
+  const { watch, next, silence } = applyNodeProbeResults(state.watch, answers)
   state.watch = watch
   const wallMs = context.environment.clock.wallMs()
   if (silence !== undefined) config.api.reportSilentNodes({ nodeName: config.nodeName, ...silence, wallMs })

@@ -1,4 +1,4 @@
-import type { Network } from "../../supervision/environment.ts"
+import type { SocketApi } from "../../supervision/environment.ts"
 
 export interface TcpProbeTarget {
   readonly address: string
@@ -7,7 +7,7 @@ export interface TcpProbeTarget {
 }
 
 /** Probes a node with a TCP connection. Calls `onReply` if its kernel accepts or refuses the connection. */
-export function probeNodeByTcp(network: Network, target: TcpProbeTarget, onReply: () => void): void {
+export function probeNodeByTcp(network: SocketApi, target: TcpProbeTarget, onReply: () => void): void {
   const connection = network.connectTcp(target, {
     opened() {
       onReply()

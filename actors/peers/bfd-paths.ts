@@ -1,8 +1,8 @@
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
-import type { Peer } from "../../config/snapshot.ts"
+import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
-import type { BfdPathStates, SessionReport } from "../session/messages.ts"
+import type { BfdPathStates, BgpSessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
@@ -15,7 +15,7 @@ export type RouterAddressByPeer = ReadonlyMap<string, string>
  * in FRR, an iBGP peer may be several hops away, and an eBGP peer only with `ebgpMultiHop`.
  */
 export function selectBfdSessions(
-  peers: readonly Peer[],
+  peers: readonly ValidatedBgpPeer[],
   labels: Readonly<Record<string, string>>,
   routerAddresses: RouterAddressByPeer,
 ): BfdSessionsByPeer {
@@ -45,7 +45,7 @@ export function selectBfdSessions(
  */
 export function addRouterAddresses(
   known: RouterAddressByPeer,
-  sessions: readonly SessionReport[],
+  sessions: readonly BgpSessionReport[],
 ): RouterAddressByPeer {
   const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address

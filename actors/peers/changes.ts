@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
 import type { Log } from "../../supervision/actor.ts"
-import type { PeerList } from "../session/messages.ts"
+import type { DesiredPeersWithoutRoutes } from "../session/messages.ts"
 
-export type PeerChange =
+export type BgpPeerChange =
   | { readonly kind: "added"; readonly name: string; readonly address: string }
   | {
       readonly kind: "removed"
@@ -15,14 +15,18 @@ export type PeerChange =
  * Returns the added and removed sessions. As in MetalLB, changed settings count as a removal and an addition.
  * `configured` has the names of all BGPPeers, for any node.
  */
-export function diffPeers(before: PeerList, after: PeerList, configured: ReadonlySet<string>): readonly PeerChange[] {
+export function diffPeers(
+  before: DesiredPeersWithoutRoutes,
+  after: DesiredPeersWithoutRoutes,
+  configured: ReadonlySet<string>,
+): readonly BgpPeerChange[] {
   const wanted = new Map(after.map((peer) => [peer.name, peer]))
   const known = new Map(before.map((peer) => [peer.name, peer]))
-  const hasSameSession = (a: PeerList[number], b: PeerList[number] | undefined) =>
+  const hasSameSession = (a: DesiredPeersWithoutRoutes[number], b: DesiredPeersWithoutRoutes[number] | undefined) =>
     isDeepStrictEqual(a.session, b?.session)
   const removed = before
     .filter((peer) => !hasSameSession(peer, wanted.get(peer.name)))
-    .map(({ name, session: { address } }): PeerChange => {
+    .map(({ name, session: { address } }): BgpPeerChange => {
       const isForOtherNodes = !wanted.has(name) && configured.has(name)
       return {
         kind: "removed",
@@ -33,12 +37,12 @@ export function diffPeers(before: PeerList, after: PeerList, configured: Readonl
     })
   const added = after
     .filter((peer) => !hasSameSession(peer, known.get(peer.name)))
-    .map(({ name, session: { address } }): PeerChange => ({ kind: "added", name, address }))
+    .map(({ name, session: { address } }): BgpPeerChange => ({ kind: "added", name, address }))
   return [...removed, ...added]
 }
 
 /** Logs a change with MetalLB's messages. An unnumbered peer is named by its interface. */
-export function logPeerChange(log: Log, change: PeerChange): void {
+export function logPeerChange(log: Log, change: BgpPeerChange): void {
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })
   const { reason } = change

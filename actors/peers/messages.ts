@@ -1,8 +1,12 @@
-import type { Peer } from "../../config/snapshot.ts"
-import type { ResyncRequest, SavedDesiredState, StateUpdate } from "../../supervision/desired-state.ts"
+import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
+import type {
+  DesiredStateResyncRequest,
+  SavedDesiredState,
+  DesiredStateUpdate,
+} from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdReport, BfdSessionReport } from "../bfd/messages.ts"
-import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../session/messages.ts"
+import type { BgpReport, DesiredPeersWithoutRoutes, RoutesForPrefix, BgpSessionReport } from "../session/messages.ts"
 
 /*
  *   announcer ── advertise ──►┌───────┐── peers, paths ──► BGP thread ── bgp-report ──► peers
@@ -12,32 +16,32 @@ import type { BgpReport, PeerList, PrefixRoutes, SessionReport } from "../sessio
  */
 
 /** The messages that the peers actor (`/speaker/peers`) accepts. That actor decides which BGP and BFD sessions run. */
-export type PeersCommand =
-  | RoutesUpdate
-  | ResyncRequest
+export type PeersActorCommand =
+  | AdvertisedRoutesUpdate
+  | DesiredStateResyncRequest
   /** The named thread has started or restarted, and needs its full state. */
-  | { readonly kind: "thread-started"; readonly thread: PeeringThreadName }
-  | { readonly kind: "thread-ended"; readonly thread: PeeringThreadName }
+  | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
+  | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
   /** Restores the desired peers and routes from before this actor's restart. They apply until the next route update arrives. */
-  | { readonly kind: "restore"; readonly saved: SavedDesiredState<PeerList, string, PrefixRoutes> }
+  | { readonly kind: "restore"; readonly saved: SavedDesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix> }
   | { readonly kind: "reports-started" }
-  | { readonly kind: "status"; readonly replyTo: ActorRef<PeersStatus> }
+  | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
   | BgpReport
   | BfdReport
 
 /** The name of a worker thread that the speaker starts only when BGP peers need it. */
-export type PeeringThreadName = "bgp" | "bfd"
+export type BgpOrBfdThreadName = "bgp" | "bfd"
 
 /** An update of the routes that this node advertises, by prefix. */
-export interface RoutesUpdate {
+export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: StateUpdate<BgpSettings, string, PrefixRoutes>
+  readonly update: DesiredStateUpdate<BgpSettings, string, RoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */
 export interface BgpSettings {
   /** The BGPPeers of the active configuration. */
-  readonly peers: readonly Peer[]
+  readonly peers: readonly ValidatedBgpPeer[]
   /** The names of all BGPPeer objects, including invalid ones. They are used to log why a session was removed. */
   readonly configured: ReadonlySet<string>
   /** The labels of this node. */
@@ -47,7 +51,7 @@ export interface BgpSettings {
 }
 
 /** A message that tells the speaker's root actor whether the BGP and BFD threads have to run. */
-export interface RequiredPeeringThreads {
+export interface BgpThreadsNeededMessage {
   readonly kind: "bgp-needed"
   readonly hasPeers: boolean
   /** True if a peer uses BFD. Absent if that is not known yet. */
@@ -55,8 +59,8 @@ export interface RequiredPeeringThreads {
 }
 
 /** The last reports of the BGP and BFD threads. */
-export interface PeersStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
-  readonly sessions: readonly SessionReport[]
+export interface BgpPeeringStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
+  readonly sessions: readonly BgpSessionReport[]
   /** The BFD sessions. Peers that differ only in their port share one. */
   readonly bfd: readonly BfdSessionReport[]
   /** The number of packets to BFD's ports that belong to no session, by reason. */

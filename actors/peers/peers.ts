@@ -2,12 +2,19 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { DesiredState, DesiredStateReplica, versionCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, stateVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import type { ReportsCommand } from "../reports/messages.ts"
-import type { BgpCommand, BgpReport, BfdPathStates, PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
+import type { SpeakerReportsCommand } from "../reports/messages.ts"
+import type {
+  BgpCommand,
+  BgpReport,
+  BfdPathStates,
+  DesiredPeersWithoutRoutes,
+  DesiredPeersUpdate,
+  RoutesForPrefix,
+} from "../session/messages.ts"
 import {
   listBfdSessions,
   type RouterAddressByPeer,
@@ -18,39 +25,39 @@ import {
 } from "./bfd-paths.ts"
 import { logPeerChange, diffPeers } from "./changes.ts"
 import type {
-  RoutesUpdate,
+  AdvertisedRoutesUpdate,
   BgpSettings,
-  PeeringThreadName,
-  RequiredPeeringThreads,
-  PeersCommand,
-  PeersStatus,
+  BgpOrBfdThreadName,
+  BgpThreadsNeededMessage,
+  PeersActorCommand,
+  BgpPeeringStatus,
 } from "./messages.ts"
 import { selectDesiredPeers, type PasswordSecretReader } from "./sessions.ts"
-import { summarizeSessionStates, type SessionStates, buildSessionStates } from "./session-states.ts"
+import { summarizeBgpSessionStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
-export interface PeersConfig {
+export interface PeersActorConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
-  readonly reports: ActorRef<ReportsCommand>
+  readonly reports: ActorRef<SpeakerReportsCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /**
    * The actor that starts and stops the BGP and BFD threads, and keeps the desired state across restarts of this actor.
    */
-  readonly stateHolder: ActorRef<RequiredPeeringThreads | PeersUpdate>
+  readonly stateHolder: ActorRef<BgpThreadsNeededMessage | DesiredPeersUpdate>
   readonly secrets?: PasswordSecretReader
 }
 
-type Message = PeersCommand | { readonly kind: "write-session-states" | "check-versions" }
+type Message = PeersActorCommand | { readonly kind: "write-session-states" | "check-versions" }
 
 interface PeersState {
-  readonly config: PeersConfig
-  readonly running: ReadonlySet<PeeringThreadName>
-  readonly advertised: DesiredStateReplica<BgpSettings, string, PrefixRoutes>
+  readonly config: PeersActorConfig
+  readonly running: ReadonlySet<BgpOrBfdThreadName>
+  readonly advertised: DesiredStateReplica<BgpSettings, string, RoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
-  readonly desired: DesiredState<PeerList, string, PrefixRoutes>
+  readonly desired: DesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
   /**
    * The desired BFD session of each peer. It is undefined until the first BGP settings arrive. Until then, the BFD thread keeps
    * its existing sessions.
@@ -61,7 +68,7 @@ interface PeersState {
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
-  readonly written: SessionStates | undefined
+  readonly written: BgpSessionStatesByPeer | undefined
   /** The delay with which the next write of the BGPSessionState objects was scheduled. Undefined if no write is scheduled. */
   readonly writeInMs: number | undefined
 }
@@ -70,10 +77,10 @@ interface PeersState {
  * The actor that decides which BGP and BFD sessions run and which routes they advertise. It is separate from the actor that
  * announces Services, so that a BGP failure does not delay a layer 2 fail-over.
  */
-export const peersActor: Actor<PeersConfig, PeersState, Message> = {
+export const peersActor: Actor<PeersActorConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", versionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", stateVersionCheckIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
@@ -140,7 +147,7 @@ export const peersActor: Actor<PeersConfig, PeersState, Message> = {
   },
 }
 
-function advertise(state: PeersState, { update }: RoutesUpdate, context: Context<Message>): PeersState {
+function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, context: Context<Message>): PeersState {
   const { advertised, desired, config } = state
   const restored = advertised.header === undefined ? [...desired.entries.keys()] : []
   const previous = advertised.apply(update, context)
@@ -158,17 +165,17 @@ function advertise(state: PeersState, { update }: RoutesUpdate, context: Context
 
 function publish(
   { config, running }: PeersState,
-  update: PeersUpdate["update"] | undefined,
+  update: DesiredPeersUpdate["update"] | undefined,
   context: Context<Message>,
 ): void {
   if (update === undefined) return
-  const message: PeersUpdate = { kind: "peers-update", update }
+  const message: DesiredPeersUpdate = { kind: "peers-update", update }
   if (running.has("bgp")) context.send(config.bgp, message)
   context.send(config.reports, message)
   context.send(config.stateHolder, message)
 }
 
-function sendFullState({ desired }: PeersState, to: ActorRef<PeersUpdate>, context: Context<Message>): void {
+function sendFullState({ desired }: PeersState, to: ActorRef<DesiredPeersUpdate>, context: Context<Message>): void {
   const update = desired.fullUpdate()
   if (update !== undefined) context.send(to, { kind: "peers-update", update })
 }
@@ -203,7 +210,7 @@ function publishBfdStates(state: PeersState, context: Context<Message>): PeersSt
 }
 
 /** Sends a started or restarted thread its full state. */
-function onThreadStarted(state: PeersState, thread: PeeringThreadName, context: Context<Message>): PeersState {
+function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context: Context<Message>): PeersState {
   const { config, paths, bfdSessions } = state
   if (thread === "bfd") {
     context.send(config.bfd, { kind: "subscribe", subscriber: context.self })
@@ -242,7 +249,7 @@ function reportFrrError({ config, bgp }: PeersState, problem: string | undefined
   })
 }
 
-const buildStatus = ({ bgp, bfd }: PeersState): PeersStatus =>
+const buildStatus = ({ bgp, bfd }: PeersState): BgpPeeringStatus =>
   omitUndefined({
     sessions: bgp?.sessions ?? [],
     bfd: bfd?.sessions ?? [],
@@ -265,7 +272,7 @@ function scheduleWrite(state: PeersState, context: Context<Message>): PeersState
   const { written, writeInMs } = state
   if (states === undefined || isDeepStrictEqual(states, written)) return state
   const inMs =
-    written !== undefined && isDeepStrictEqual(summarizeSessionStates(states), summarizeSessionStates(written))
+    written !== undefined && isDeepStrictEqual(summarizeBgpSessionStates(states), summarizeBgpSessionStates(written))
       ? longWriteDelayMs
       : shortWriteDelayMs
   if (writeInMs !== undefined && writeInMs <= inMs) return state
@@ -278,8 +285,8 @@ const computeSessionStates = ({
   bgp,
   bfdSessions,
   bfd,
-}: PeersState): SessionStates | undefined =>
-  peers && buildSessionStates(peers, bgp?.sessions ?? [], bfdSessions, bfd?.sessions ?? [])
+}: PeersState): BgpSessionStatesByPeer | undefined =>
+  peers && buildBgpSessionStates(peers, bgp?.sessions ?? [], bfdSessions, bfd?.sessions ?? [])
 
 function writeSessionStates(state: PeersState): PeersState {
   const sessions = computeSessionStates(state)

@@ -1,10 +1,10 @@
-import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
+import type { DesiredBgpSessionStates, BgpSessionStatus } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdSessionReport } from "../bfd/messages.ts"
-import type { PeerList, SessionReport } from "../session/messages.ts"
+import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
 import type { BfdSessionsByPeer } from "./bfd-paths.ts"
 
-export type SessionStates = DesiredSessionStates["sessions"]
+export type BgpSessionStatesByPeer = DesiredBgpSessionStates["sessions"]
 
 const bgpStatuses = {
   idle: "Idle",
@@ -13,25 +13,25 @@ const bgpStatuses = {
   "open-sent": "OpenSent",
   "open-confirm": "OpenConfirm",
   established: "Established",
-} as const satisfies Record<SessionReport["state"], SessionState["bgpStatus"]>
+} as const satisfies Record<BgpSessionReport["state"], BgpSessionStatus["bgpStatus"]>
 
 const bfdStatuses = {
   up: "up",
   down: "down",
   init: "init",
   "admin-down": "adminDown",
-} as const satisfies Record<BfdSessionReport["state"], SessionState["bfdStatus"]>
+} as const satisfies Record<BfdSessionReport["state"], BgpSessionStatus["bfdStatus"]>
 
 /**
  * Returns the BGPSessionState of each desired session. A session without a report is Idle, so a thread restart deletes
  * no object.
  */
-export function buildSessionStates(
-  peers: PeerList,
-  reports: readonly SessionReport[],
+export function buildBgpSessionStates(
+  peers: DesiredPeersWithoutRoutes,
+  reports: readonly BgpSessionReport[],
   bfdSessions: BfdSessionsByPeer | undefined,
   bfd: readonly BfdSessionReport[],
-): SessionStates {
+): BgpSessionStatesByPeer {
   const byName = new Map(reports.map((report) => [report.name, report]))
   return new Map(
     peers.map(({ name, session: { address, vrf } }) => {
@@ -39,7 +39,7 @@ export function buildSessionStates(
       const path = bfdSessions?.get(name)
       const bfdState =
         reportedBfd ?? (path === undefined ? undefined : bfd.find(({ key }) => key === toBfdSessionKey(path))?.state)
-      const status: SessionState = omitUndefined({
+      const status: BgpSessionStatus = omitUndefined({
         peer: address,
         vrf,
         bgpStatus: bgpStatuses[state],
@@ -53,5 +53,5 @@ export function buildSessionStates(
 }
 
 /** Returns, for each peer, whether BGP is Established and the BFD status. Comparing two summaries detects important changes. */
-export const summarizeSessionStates = (sessions: SessionStates): unknown =>
+export const summarizeBgpSessionStates = (sessions: BgpSessionStatesByPeer): unknown =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

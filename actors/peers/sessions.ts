@@ -1,7 +1,7 @@
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
-import type { Peer, PeerSession } from "../../config/snapshot.ts"
+import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { PeerList, SessionSettings } from "../session/messages.ts"
+import type { DesiredPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
 import type { BgpSettings } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
@@ -18,7 +18,7 @@ export function selectDesiredPeers(
   { peers, labels, isDrained }: Pick<BgpSettings, "peers" | "labels" | "isDrained">,
   nodeName: string,
   secrets: PasswordSecretReader = "speaker",
-): PeerList {
+): DesiredPeersWithoutRoutes {
   return (
     peers
       .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, labels))
@@ -38,9 +38,9 @@ export function selectDesiredPeers(
 
 /** Returns the session settings with the secrets in plain text. */
 function buildSessionSettings(
-  { password, authentication, ...settings }: PeerSession,
+  { password, authentication, ...settings }: BgpPeerSessionSettings,
   nodeName: string,
-): SessionSettings {
+): BgpPeerSettings {
   return omitUndefined({
     ...settings,
     password: typeof password === "object" ? password.reveal() : password,
@@ -50,14 +50,14 @@ function buildSessionSettings(
 }
 
 /** Returns the peer without its reference to a password Secret. The password itself is kept. */
-function dropSecretReference(peer: Peer): Peer {
+function dropSecretReference(peer: ValidatedBgpPeer): ValidatedBgpPeer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { passwordSecret: _, ...frr } = peer.frr
   return { ...peer, frr }
 }
 
 /** Returns the peer without its password if it refers to a Secret. */
-function dropPlainPassword(peer: Peer): Peer {
+function dropPlainPassword(peer: ValidatedBgpPeer): ValidatedBgpPeer {
   if (peer.frr?.passwordSecret === undefined) return peer
   const { isPasswordUnread: _, session, ...rest } = peer
   const { password: __, ...unsigned } = session

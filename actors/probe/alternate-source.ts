@@ -1,12 +1,12 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import { type ProbeLink, type ProbeContext, maxNeighborsRead } from "./context.ts"
+import { type ProbeNetworkInterface, type ProbeContext, maxNeighborsRead } from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
-import type { RouterPath } from "./router-path.ts"
+import type { NextHopToBgpPeer } from "./router-path.ts"
 
 /** The source address (on this node) and the destination address (on a BGP peer) of a test connection. */
-export interface AddressPair {
+export interface SourceDestinationPair {
   readonly source: Ip
   readonly destination: Ip
 }
@@ -17,11 +17,11 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds a pair of addresses for which the BGP peer has no neighbor configured, and therefore expects no password. The source is a
  * second address of this node, or else both addresses are link-local. Returns undefined if there is no such pair.
  */
-export async function findAlternateSource(
-  { link, peer, gateway }: RouterPath,
+export async function findUnconfiguredAddressPair(
+  { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: ProbeContext,
-): Promise<AddressPair | undefined> {
+): Promise<SourceDestinationPair | undefined> {
   const { host, subject } = context
   const second = findSecondAddress(link, source, peer, subject.addresses)
   if (second !== undefined) return { source: second, destination: peer }
@@ -39,7 +39,12 @@ export async function findAlternateSource(
   return found === formatMac(mac) ? { source: own, destination } : undefined
 }
 
-const findSecondAddress = (link: ProbeLink, source: Ip, peer: Ip, services: readonly string[]): Ip | undefined =>
+const findSecondAddress = (
+  link: ProbeNetworkInterface,
+  source: Ip,
+  peer: Ip,
+  services: readonly string[],
+): Ip | undefined =>
   link.addresses
     .filter(({ address }) => address !== source && !services.includes(address))
     .filter((candidate) => findSourceAddress({ addresses: [candidate] }, peer) !== undefined)

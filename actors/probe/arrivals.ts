@@ -1,34 +1,34 @@
-import type { ObservedClient, Observations } from "../../diagnosis/observations.ts"
+import type { ObservedClient, NodeProbeResults } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
-import type { RecentRequester } from "../layer2/requesters.ts"
-import type { RequestCountsReply, Layer2Command } from "../layer2/messages.ts"
+import type { ServiceDiagnosisDetails, ProbedService } from "../announcer/service-details.ts"
+import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
+import type { ArpNdpRequestCountsReply, Layer2Command } from "../layer2/messages.ts"
 import { failAllProbes, sleepInProbe, toProbeSuccess } from "./context.ts"
-import type { ArrivalProbeName } from "./messages.ts"
+import type { RequestStatsProbeName } from "./messages.ts"
 
 /** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
 const countedWithinMs = 300
 const answerWithinMs = 500
 
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
-export async function readArrivedRequests<Message>(
+export async function readNeighborRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
-  probeNames: readonly ArrivalProbeName[],
-  { known, members, nodes }: Pick<ServiceDetails, "members" | "nodes"> & { readonly known: ProbedService },
+  probeNames: readonly RequestStatsProbeName[],
+  { known, members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ProbedService },
   context: Context<Message>,
-): Promise<Observations["answers"]> {
+): Promise<NodeProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
   if (probeNames.includes("receivedRequests")) await sleepInProbe(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
-  const buildRequest = (to: ActorRef<RequestCountsReply>): Layer2Command => ({
+  const buildRequest = (to: ActorRef<ArpNdpRequestCountsReply>): Layer2Command => ({
     kind: "get-request-counts",
     addresses,
     replyTo: to,
   })
-  const response = await context.ask<Layer2Command, RequestCountsReply>(layer2, buildRequest, answerWithinMs)
+  const response = await context.ask<Layer2Command, ArpNdpRequestCountsReply>(layer2, buildRequest, answerWithinMs)
   if (!response.ok) return failAllProbes(probeNames, "the layer 2 thread did not answer in time")
   const { requests, requesters } = response.value
   return omitUndefined({
@@ -41,9 +41,9 @@ export async function readArrivedRequests<Message>(
 
 /** Returns the requesters that are not nodes of the cluster, the latest first. */
 export function listExternalClients(
-  requesters: readonly RecentRequester[],
-  members: ServiceDetails["members"],
-  nodes: ServiceDetails["nodes"],
+  requesters: readonly RecentArpNdpRequester[],
+  members: ServiceDiagnosisDetails["members"],
+  nodes: ServiceDiagnosisDetails["nodes"],
 ): readonly ObservedClient[] {
   const macs = new Set([...members.values()].flatMap(({ nodeMeta }) => nodeMeta?.macs ?? []))
   const addresses = new Set<string>([

@@ -3,25 +3,30 @@ import type {
   ProbeErrorReason,
   ObservedInterface,
   ProbeResult,
-  Observations,
+  NodeProbeResults,
   ProbeName,
 } from "../../diagnosis/observations.ts"
-import type { HostNetworkReader, NetworkError, NetworkInterface, Environment } from "../../supervision/environment.ts"
-import { decideInterfaceUse, type NamePattern } from "../layer2/selection.ts"
-import type { ProbeSubject } from "./messages.ts"
+import type {
+  HostNetworkReader,
+  NetworkError,
+  NetworkInterface,
+  ActorEnvironment,
+} from "../../supervision/environment.ts"
+import { decideInterfaceProtocols, type InterfaceNamePattern } from "../layer2/selection.ts"
+import type { ServiceProbeTargets } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"
 
 /** The input that every probe of `troupe diagnose` gets. */
 export interface ProbeContext {
-  readonly environment: Environment
+  readonly environment: ActorEnvironment
   readonly host: HostNetworkReader
   readonly budget: ProbeRateLimiter
-  readonly subject: ProbeSubject
-  readonly links: readonly ProbeLink[]
+  readonly subject: ServiceProbeTargets
+  readonly links: readonly ProbeNetworkInterface[]
 }
 
 /** An interface of this node, and whether its speaker can announce there. */
-export interface ProbeLink extends NetworkInterface {
+export interface ProbeNetworkInterface extends NetworkInterface {
   readonly canAnnounce: boolean
   /** The first reason why the speaker cannot answer ARP or NDP on this interface, if any. */
   readonly restriction?: ObservedInterface["restriction"]
@@ -31,12 +36,12 @@ export interface ProbeLink extends NetworkInterface {
 export const maxNeighborsRead = 20_000
 
 /** Adds to each interface whether the speaker can announce on it. `exclude` matches the names of ignored interfaces. */
-export function listProbeLinks(
+export function listProbeInterfaces(
   interfaces: readonly NetworkInterface[],
-  exclude: NamePattern | undefined,
-): readonly ProbeLink[] {
+  exclude: InterfaceNamePattern | undefined,
+): readonly ProbeNetworkInterface[] {
   return interfaces.map((link) => {
-    const { decision, reasons } = decideInterfaceUse(link, exclude)
+    const { decision, reasons } = decideInterfaceProtocols(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }
   })
 }
@@ -50,11 +55,11 @@ export const toProbeFailure = (reason: ProbeErrorReason, message: string): { rea
 })
 
 /** Returns the same error for all of these probes. */
-export const failAllProbes = (probeNames: readonly ProbeName[], message: string): Observations["answers"] =>
+export const failAllProbes = (probeNames: readonly ProbeName[], message: string): NodeProbeResults["answers"] =>
   Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", message)]))
 
 /** Converts the error of a system call to the result of a probe. */
-export const toProbeSystemError = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
+export const toProbeFailureFromErrno = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
   toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
 /** Waits for the parts of one probe, and concatenates their observations. If a part failed, returns its error. */
@@ -67,7 +72,7 @@ export async function combineProbeResults<Item>(
 }
 
 /** Resolves after `ms` on the environment's clock, which is virtual in a simulation. */
-export const sleepInProbe = (environment: Environment, ms: number): Promise<void> =>
+export const sleepInProbe = (environment: ActorEnvironment, ms: number): Promise<void> =>
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** Rounds to a tenth of a millisecond. */

@@ -1,10 +1,16 @@
-import type { ConnectionAttempt, PortObservation, ProbeResult } from "../../diagnosis/observations.ts"
+import type { ConnectionAttempt, PortProbeResult, ProbeResult } from "../../diagnosis/observations.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
-import { type ProbeResponse, decodeProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
+import { type PortProbeResponse, decodePortProbeResponse, type TcpFlow } from "../../protocols/tcp/answer.ts"
 import { buildEmptyUdpFrame, type TcpSegment, buildTcpFrame } from "../../protocols/tcp/packet.ts"
-import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, roundMs } from "./context.ts"
+import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
+import {
+  type ProbeNetworkInterface,
+  type ProbeContext,
+  toProbeFailureFromErrno,
+  toProbeSuccess,
+  roundMs,
+} from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 /**
@@ -19,7 +25,7 @@ let probesSent = 0
 const timeoutMs = 500
 
 /** The addresses and port of one handshake probe. */
-export interface HandshakeTarget {
+export interface HandshakeProbeTarget {
   /** The source address of the probe, which is an address of this node. */
   readonly source: Ip
   readonly destination: Ip
@@ -47,12 +53,12 @@ interface Waiting {
  * on this node would intercept packets to a Service address.
  */
 export class HandshakeProber {
-  readonly #link: ProbeLink
-  readonly #environment: Environment
+  readonly #link: ProbeNetworkInterface
+  readonly #environment: ActorEnvironment
   readonly #socket: PacketSocket
   readonly #waiting: Set<Waiting>
 
-  constructor(link: ProbeLink, environment: Environment, socket: PacketSocket, waiting: Set<Waiting>) {
+  constructor(link: ProbeNetworkInterface, environment: ActorEnvironment, socket: PacketSocket, waiting: Set<Waiting>) {
     this.#link = link
     this.#environment = environment
     this.#socket = socket
@@ -60,7 +66,7 @@ export class HandshakeProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({ source, destination, port, mac, isUdp = false }: HandshakeTarget): Promise<HandshakeResult> {
+  async probe({ source, destination, port, mac, isUdp = false }: HandshakeProbeTarget): Promise<HandshakeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -112,16 +118,16 @@ export class HandshakeProber {
 
 /** Opens a packet socket for handshake probes on one link. The caller must close the prober. */
 export function openHandshakeProber(
-  link: ProbeLink,
+  link: ProbeNetworkInterface,
   family: "ipv4" | "ipv6",
-  environment: Environment,
+  environment: ActorEnvironment,
 ): Result<HandshakeProber, NetworkError> {
   const waiting = new Set<Waiting>()
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames: family === "ipv4" ? "connection" : "connection-ipv6" },
     {
       frame(bytes) {
-        const answer = decodeProbeResponse(bytes)
+        const answer = decodePortProbeResponse(bytes)
         if (!answer.ok) return
         const isUdp = answer.value.kind === "undelivered" && answer.value.isUdp === true
         for (const probe of waiting) {
@@ -140,15 +146,15 @@ export function openHandshakeProber(
 
 /** Probes every port of the Service through one MAC. Without a source address, each outcome is `no-source`. */
 export async function probePorts(
-  link: ProbeLink,
-  { source, destination, mac }: Pick<HandshakeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
+  link: ProbeNetworkInterface,
+  { source, destination, mac }: Pick<HandshakeProbeTarget, "destination" | "mac"> & { readonly source: Ip | undefined },
   { environment, subject }: ProbeContext,
-): Promise<ProbeResult<readonly Omit<PortObservation, "mac">[]>> {
+): Promise<ProbeResult<readonly Omit<PortProbeResult, "mac">[]>> {
   const targets = subject.ports.map((port) => ({ ...port, address: destination, interface: link.name }))
   if (source === undefined)
     return toProbeSuccess(targets.map((target) => ({ ...target, outcome: "no-source", afterMs: 0 })))
   const handshakes = openHandshakeProber(link, getIpFamily(destination), environment)
-  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
+  if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
   const probes = targets.map(async (target) => ({
     ...target,
     source,
@@ -166,7 +172,7 @@ export async function probePorts(
 /** Classifies a response to a probe (RFC 9293 §3.10.7.3). Returns undefined if it belongs to another probe. */
 export function classifyHandshakeResponse(
   sent: TcpSegment,
-  answer: ProbeResponse,
+  answer: PortProbeResponse,
 ): Omit<HandshakeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer

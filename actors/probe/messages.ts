@@ -1,6 +1,6 @@
-import type { Observations, ProbeTargets, ProbeName, ServicePort } from "../../diagnosis/observations.ts"
+import type { NodeProbeResults, ProbeRequestOptions, ProbeName, ServicePort } from "../../diagnosis/observations.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { SessionReport } from "../session/messages.ts"
+import type { BgpSessionReport } from "../session/messages.ts"
 
 /**
  * A request to /debug/probe goes to the probe actor. That actor queries the announcer and the `peers` actor, and then
@@ -13,39 +13,39 @@ export interface ProbeCommand {
   /** The Service, as `namespace/name`. */
   readonly service: string
   readonly probeNames: readonly ProbeName[]
-  readonly targets?: ProbeTargets
+  readonly targets?: ProbeRequestOptions
   readonly replyTo: ActorRef<ProbeReply>
 }
 
 /** The reply to a `ProbeCommand`. */
 export type ProbeReply =
-  | { readonly kind: "observed"; readonly observations: Observations }
+  | { readonly kind: "observed"; readonly observations: NodeProbeResults }
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
 /** The names of the probes that run in the probe thread. The remaining probes only read counters from the layer 2 thread. */
-export type ObserverProbeName = Exclude<ProbeName, ArrivalProbeName>
-export type ArrivalProbeName = "receivedRequests" | "clients"
+export type ProbeThreadProbeName = Exclude<ProbeName, RequestStatsProbeName>
+export type RequestStatsProbeName = "receivedRequests" | "clients"
 
 /** A request that the probe thread run probes. The thread sends packets only to the addresses in `subject`. */
-export interface ObserverRequest {
+export interface ProbeThreadRequest {
   readonly kind: "observe"
-  readonly probeNames: readonly ObserverProbeName[]
-  readonly subject: ProbeSubject
-  readonly replyTo: ActorRef<ObserverReply>
+  readonly probeNames: readonly ProbeThreadProbeName[]
+  readonly subject: ServiceProbeTargets
+  readonly replyTo: ActorRef<ProbeThreadReply>
 }
 
-export interface ObserverReply {
+export interface ProbeThreadReply {
   readonly kind: "observations"
-  readonly answers: Observations["answers"]
+  readonly answers: NodeProbeResults["answers"]
 }
 
 /** Everything that the probes of one Service may send packets to. */
-export interface ProbeSubject {
+export interface ServiceProbeTargets {
   readonly addresses: readonly string[]
   /** The Service's TCP and UDP ports. */
   readonly ports: readonly ServicePort[]
-  readonly endpoints: readonly EndpointTarget[]
+  readonly endpoints: readonly EndpointProbeTarget[]
   /** The number of endpoint ports that are not probed, because there are more than the limit. */
   readonly omittedEndpoints: number
   /** The node that should answer ARP and NDP, if one is known. */
@@ -53,11 +53,11 @@ export interface ProbeSubject {
   /** The IP addresses of the BGP-announcing node whose Service ports the `nextHop` probe tests. */
   readonly nextHopAddresses: readonly string[]
   /** The BGP sessions of this node. */
-  readonly sessions: readonly SessionReport[]
+  readonly sessions: readonly BgpSessionReport[]
 }
 
 /** One TCP port of an endpoint. */
-export interface EndpointTarget {
+export interface EndpointProbeTarget {
   readonly address: string
   readonly port: number
   readonly node?: string

@@ -1,11 +1,11 @@
-import type { NeighborExchange, Observations, ResolutionObservation } from "../../diagnosis/observations.ts"
+import type { NeighborExchange, NodeProbeResults, NeighborResolutionObservation } from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
 export function addNodeNamesToReplies(
-  answers: Observations["answers"],
+  answers: NodeProbeResults["answers"],
   findNode: (mac: string) => string | undefined,
-): Observations["answers"] {
+): NodeProbeResults["answers"] {
   const { answerers } = answers
   if (answerers === undefined || "error" in answerers) return answers
   const addNodeNames = <Some extends NeighborExchange>(exchange: Some): Some => ({
@@ -16,7 +16,7 @@ export function addNodeNamesToReplies(
     }),
   })
   const observation = answerers.observation.map(({ byBroadcast, byUnicast, forNodeAddress, ...rest }) =>
-    omitUndefined<ResolutionObservation>({
+    omitUndefined<NeighborResolutionObservation>({
       ...rest,
       byBroadcast: addNodeNames(byBroadcast),
       byUnicast: byUnicast && addNodeNames(byUnicast),

@@ -1,46 +1,46 @@
-import type { ObservationByProbe, ProbeResult, Observations } from "../../diagnosis/observations.ts"
+import type { ObservationByProbe, ProbeResult, NodeProbeResults } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { describeThrown } from "../../supervision/describe.ts"
-import { compileInterfacePattern, type NamePattern } from "../layer2/selection.ts"
-import { failAllProbes, toProbeFailure, listProbeLinks, type ProbeContext } from "./context.ts"
-import type { ObserverRequest, ObserverProbeName } from "./messages.ts"
+import { formatThrownError } from "../../supervision/describe.ts"
+import { compileInterfacePattern, type InterfaceNamePattern } from "../layer2/selection.ts"
+import { failAllProbes, toProbeFailure, listProbeInterfaces, type ProbeContext } from "./context.ts"
+import type { ProbeThreadRequest, ProbeThreadProbeName } from "./messages.ts"
 import { probeAddressResolution } from "./probes/answerers.ts"
 import { probeEndpoints } from "./probes/endpoints.ts"
 import { probeInterfaces } from "./probes/interfaces.ts"
-import { probeRouters } from "./probes/routers.ts"
-import { probeSessions } from "./probes/sessions.ts"
-import { probeIngress, probeNextHop } from "./probes/ingress.ts"
+import { probePortsViaBgpPeers } from "./probes/routers.ts"
+import { probeBgpSessions } from "./probes/sessions.ts"
+import { probePortsViaLayer2, probePortsViaBgpNextHop } from "./probes/ingress.ts"
 import { probeReturnPath } from "./probes/return-path.ts"
 import { ProbeRateLimiter } from "./request-budget.ts"
 
 /** The configuration of the probe thread. It must be structured-cloneable. */
-export interface ObserverConfig {
+export interface ProbeThreadActorConfig {
   /** The regular expression of interfaces that the layer 2 thread ignores. */
   readonly excludeInterfaces?: string
 }
 
 interface ObserverState {
-  readonly exclude: NamePattern | undefined
+  readonly exclude: InterfaceNamePattern | undefined
   readonly budget: ProbeRateLimiter
 }
 
 const probesByName: {
-  readonly [Name in ObserverProbeName]: (
+  readonly [Name in ProbeThreadProbeName]: (
     context: ProbeContext,
   ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
 } = {
   interfaces: probeInterfaces,
   answerers: probeAddressResolution,
-  ingress: probeIngress,
-  nextHop: probeNextHop,
-  routers: probeRouters,
-  sessions: probeSessions,
+  ingress: probePortsViaLayer2,
+  nextHop: probePortsViaBgpNextHop,
+  routers: probePortsViaBgpPeers,
+  sessions: probeBgpSessions,
   returnPath: probeReturnPath,
   endpoints: probeEndpoints,
 }
 
 /** Runs probes in a thread of its own, so that a slow or crashing probe cannot affect announcements or BGP sessions. */
-export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest> = {
+export const probeThreadActor: Actor<ProbeThreadActorConfig, ObserverState, ProbeThreadRequest> = {
   kind: "observer",
   start({ excludeInterfaces }, { environment }) {
     const exclude = compileInterfacePattern("excludeInterfaces", excludeInterfaces)
@@ -57,24 +57,24 @@ export const observerActor: Actor<ObserverConfig, ObserverState, ObserverRequest
 
 async function runProbes(
   { exclude, budget }: ObserverState,
-  message: ObserverRequest,
-  { environment }: Context<ObserverRequest>,
-): Promise<Observations["answers"]> {
+  message: ProbeThreadRequest,
+  { environment }: Context<ProbeThreadRequest>,
+): Promise<NodeProbeResults["answers"]> {
   const { host } = environment
   const interfaces = environment.packets.interfaces()
   if (host === undefined)
     return failAllProbes(message.probeNames, "the probe thread cannot read this node's routes and network settings")
   if (!interfaces.ok) return failAllProbes(message.probeNames, interfaces.error.message)
-  const links = listProbeLinks(interfaces.value, exclude)
+  const links = listProbeInterfaces(interfaces.value, exclude)
   const context: ProbeContext = { environment, host, budget, subject: message.subject, links }
   const running = message.probeNames.map(async (name) => [name, await runProbe(name, context)] as const)
   return Object.fromEntries(await Promise.all(running))
 }
 
-async function runProbe(name: ObserverProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
+async function runProbe(name: ProbeThreadProbeName, context: ProbeContext): Promise<ProbeResult<unknown>> {
   try {
     return await probesByName[name](context)
   } catch (error) {
-    return toProbeFailure("failed", describeThrown(error))
+    return toProbeFailure("failed", formatThrownError(error))
   }
 }

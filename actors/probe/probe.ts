@@ -1,37 +1,43 @@
-import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
-import type { Actor, Context, ThreadEntry } from "../../supervision/actor.ts"
-import { describeThrown } from "../../supervision/describe.ts"
+import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
+import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
+import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ProbedService } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
-import type { PeersCommand, PeersStatus } from "../peers/messages.ts"
-import { readArrivedRequests } from "./arrivals.ts"
+import type { PeersActorCommand, BgpPeeringStatus } from "../peers/messages.ts"
+import { readNeighborRequestStats } from "./arrivals.ts"
 import { failAllProbes } from "./context.ts"
-import type { ArrivalProbeName, ObserverRequest, ObserverProbeName, ProbeCommand, ObserverReply } from "./messages.ts"
+import type {
+  RequestStatsProbeName,
+  ProbeThreadRequest,
+  ProbeThreadProbeName,
+  ProbeCommand,
+  ProbeThreadReply,
+} from "./messages.ts"
 import { addNodeNamesToReplies } from "./names.ts"
-import { buildProbeSubject } from "./subject.ts"
+import { buildServiceProbeTargets } from "./subject.ts"
 
 /** The speaker's actors that the probe actor queries. */
-export interface ProbeConfig {
+export interface ProbeActorConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>
-  readonly peers: ActorRef<PeersCommand>
+  readonly peers: ActorRef<PeersActorCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The probe thread, which is started on demand. */
-  readonly observer: ThreadEntry<ObserverRequest>
+  readonly observer: ThreadEntryPoint<ProbeThreadRequest>
 }
 
 type Message = ProbeCommand | { readonly kind: "unneeded" }
 
 interface ProbeState {
-  readonly config: ProbeConfig
-  readonly observer: ActorRef<ObserverRequest> | undefined
+  readonly config: ProbeActorConfig
+  readonly observer: ActorRef<ProbeThreadRequest> | undefined
 }
 
-type KnownServiceDetails = Omit<ServiceDetails, "known"> & {
+type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
   readonly known: ProbedService
-  readonly targets: ProbeTargets
+  readonly targets: ProbeRequestOptions
 }
 
 /** The idle time after which the probe thread stops. The thread uses about 14 MB. */
@@ -42,7 +48,7 @@ const queryTimeoutMs = 2_000
 const probeTimeoutMs = 25_000
 
 /** Serves the probe requests of `troupe diagnose`. */
-export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
+export const probeActor: Actor<ProbeActorConfig, ProbeState, Message> = {
   kind: "probe",
   supervision: {
     strategy: "one_for_one",
@@ -63,7 +69,7 @@ export const probeActor: Actor<ProbeConfig, ProbeState, Message> = {
     // Requests run concurrently.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
       // An unhandled rejection would end the speaker.
-      context.log.error("failed to probe a Service", { op: "probe", error: describeThrown(error) })
+      context.log.error("failed to probe a Service", { op: "probe", error: formatThrownError(error) })
     })
     return { config, observer }
   },
@@ -77,12 +83,12 @@ async function handleRequest(
   const { clock } = context.environment
   const { announcer, nodeName } = state.config
   const [atMs, fromMs] = [clock.wallMs(), clock.monotonicMs()]
-  const buildRequest = (to: ActorRef<ServiceDetails>): AnnouncerCommand => ({
+  const buildRequest = (to: ActorRef<ServiceDiagnosisDetails>): AnnouncerCommand => ({
     kind: "get-service-details",
     key: service,
     replyTo: to,
   })
-  const reply = await context.ask<AnnouncerCommand, ServiceDetails>(announcer, buildRequest, queryTimeoutMs)
+  const reply = await context.ask<AnnouncerCommand, ServiceDiagnosisDetails>(announcer, buildRequest, queryTimeoutMs)
   const known = reply.ok ? reply.value.known : undefined
   if (reply.ok && known === undefined) return context.send(replyTo, { kind: "unknown-service" })
   const answers =
@@ -93,18 +99,19 @@ async function handleRequest(
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: ProbeName): name is ArrivalProbeName => name === "receivedRequests" || name === "clients"
+const isArrivalProbe = (name: ProbeName): name is RequestStatsProbeName =>
+  name === "receivedRequests" || name === "clients"
 
 async function runProbes(
   { config, observer }: ProbeState,
   probeNames: readonly ProbeName[],
   details: KnownServiceDetails,
   context: Context<Message>,
-): Promise<Observations["answers"]> {
-  const others = probeNames.filter((name): name is ObserverProbeName => !isArrivalProbe(name))
+): Promise<NodeProbeResults["answers"]> {
+  const others = probeNames.filter((name): name is ProbeThreadProbeName => !isArrivalProbe(name))
   const [observed, arrived] = await Promise.all([
     observer && others.length > 0 ? observe(config, observer, others, details, context) : undefined,
-    readArrivedRequests(config.layer2, probeNames.filter(isArrivalProbe), details, context),
+    readNeighborRequestStats(config.layer2, probeNames.filter(isArrivalProbe), details, context),
   ])
   const answers = { ...observed, ...arrived }
   const nodes = new Map(
@@ -114,22 +121,22 @@ async function runProbes(
 }
 
 async function observe(
-  { peers, nodeName }: ProbeConfig,
-  observer: ActorRef<ObserverRequest>,
-  probeNames: readonly ObserverProbeName[],
+  { peers, nodeName }: ProbeActorConfig,
+  observer: ActorRef<ProbeThreadRequest>,
+  probeNames: readonly ProbeThreadProbeName[],
   details: KnownServiceDetails,
   context: Context<Message>,
-): Promise<Observations["answers"]> {
-  const buildStatusRequest = (to: ActorRef<PeersStatus>): PeersCommand => ({ kind: "status", replyTo: to })
-  const peersReply = await context.ask<PeersCommand, PeersStatus>(peers, buildStatusRequest, queryTimeoutMs)
+): Promise<NodeProbeResults["answers"]> {
+  const buildStatusRequest = (to: ActorRef<BgpPeeringStatus>): PeersActorCommand => ({ kind: "status", replyTo: to })
+  const peersReply = await context.ask<PeersActorCommand, BgpPeeringStatus>(peers, buildStatusRequest, queryTimeoutMs)
   if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
-  const subject = buildProbeSubject(details.known, details, peersReply.value.sessions, nodeName, details.targets)
-  const buildRequest = (to: ActorRef<ObserverReply>): ObserverRequest => ({
+  const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
+  const buildRequest = (to: ActorRef<ProbeThreadReply>): ProbeThreadRequest => ({
     kind: "observe",
     probeNames,
     subject,
     replyTo: to,
   })
-  const reply = await context.ask<ObserverRequest, ObserverReply>(observer, buildRequest, probeTimeoutMs)
+  const reply = await context.ask<ProbeThreadRequest, ProbeThreadReply>(observer, buildRequest, probeTimeoutMs)
   return reply.ok ? reply.value.answers : failAllProbes(probeNames, "the probe timed out")
 }

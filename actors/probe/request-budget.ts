@@ -1,4 +1,4 @@
-import type { Environment } from "../../supervision/environment.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 
 /**
  * The rate limit for ARP and NDP probes. Switches with ARP inspection accept about 15 packets a second from a port, and
@@ -9,11 +9,11 @@ const maxQueueLength = 15 * maxRequestsPerSecond
 
 /** Limits the ARP and NDP requests of all probes of this node, over all interfaces, in any one second. */
 export class ProbeRateLimiter {
-  readonly #timers: Environment["timers"]
+  readonly #timers: ActorEnvironment["timers"]
   readonly #queue: (() => void)[] = []
   #available = maxRequestsPerSecond
 
-  constructor(timers: Environment["timers"]) {
+  constructor(timers: ActorEnvironment["timers"]) {
     this.#timers = timers
   }
 

@@ -1,10 +1,10 @@
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
-import type { NetworkError, PacketSocket, Environment } from "../../supervision/environment.ts"
-import { type ProbeLink, type ProbeContext, sleepInProbe } from "./context.ts"
+import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
+import { type ProbeNetworkInterface, type ProbeContext, sleepInProbe } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface NeighborReply {
@@ -16,7 +16,7 @@ export interface NeighborReply {
 }
 
 /** The sender IP address and monotonic send time of an ARP or NDP request. They are used to match replies to the request. */
-export interface SentRequest {
+export interface SentNeighborRequest {
   readonly sender: Ip
   readonly atMs: number
 }
@@ -25,13 +25,18 @@ const unspecified = "0.0.0.0" as Ip
 
 /** Sends ARP or NDP requests on one link and collects the replies. The caller must close it. */
 export class NeighborResolver {
-  readonly #link: ProbeLink
-  readonly #environment: Environment
+  readonly #link: ProbeNetworkInterface
+  readonly #environment: ActorEnvironment
   readonly #budget: ProbeContext["budget"]
   readonly #socket: PacketSocket
   readonly replies: NeighborReply[]
 
-  constructor(link: ProbeLink, { environment, budget }: ProbeContext, socket: PacketSocket, replies: NeighborReply[]) {
+  constructor(
+    link: ProbeNetworkInterface,
+    { environment, budget }: ProbeContext,
+    socket: PacketSocket,
+    replies: NeighborReply[],
+  ) {
     this.#link = link
     this.#environment = environment
     this.#budget = budget
@@ -44,7 +49,7 @@ export class NeighborResolver {
    * with `hasSender`; without one it changes no host's cache (RFC 5227 §2.1.1).
    * @throws {Error} if the request cannot be sent.
    */
-  async request(target: Ip, to?: string, hasSender = false): Promise<SentRequest> {
+  async request(target: Ip, to?: string, hasSender = false): Promise<SentNeighborRequest> {
     const { mac } = this.#link
     const [own, destination] = [findSourceAddress(this.#link, target), to === undefined ? undefined : parseMac(to)]
     const isIpv6 = getIpFamily(target) === "ipv6"
@@ -71,7 +76,7 @@ export class NeighborResolver {
 
 /** Opens a packet socket for ARP or NDP on one link. The caller must close the resolver. */
 export function openNeighborResolver(
-  link: ProbeLink,
+  link: ProbeNetworkInterface,
   family: "ipv4" | "ipv6",
   context: ProbeContext,
 ): Result<NeighborResolver, NetworkError> {
@@ -79,8 +84,8 @@ export function openNeighborResolver(
   const replies: NeighborReply[] = []
   const [frames, decode] =
     family === "ipv4"
-      ? (["arp-claim", decodeArpClaim] as const)
-      : (["neighbour-advertisement", decodeAdvertisementClaim] as const)
+      ? (["arp-claim", decodeArpIpMacBinding] as const)
+      : (["neighbour-advertisement", decodeNdpIpMacBinding] as const)
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames },
     {
@@ -108,7 +113,11 @@ const resolveTimeoutMs = 200
  * Resolves a neighbour's MAC with at most two requests. Returns undefined if it does not reply.
  * @throws {Error} if no request can be sent.
  */
-export async function resolveMac(link: ProbeLink, target: Ip, context: ProbeContext): Promise<string | undefined> {
+export async function resolveMac(
+  link: ProbeNetworkInterface,
+  target: Ip,
+  context: ProbeContext,
+): Promise<string | undefined> {
   const opened = openNeighborResolver(link, getIpFamily(target), context)
   if (!opened.ok) throw new Error(opened.error.message)
   const findMac = () => opened.value.replies.find(({ ip }) => ip === target)?.mac
@@ -133,7 +142,10 @@ const linkLocal = "fe80::1" as Ip
 const maxReplies = 1_000
 
 /** Returns the link's address in the subnet of `target`, if it has one. */
-export const findSourceAddress = ({ addresses }: Pick<ProbeLink, "addresses">, target: Ip): Ip | undefined =>
+export const findSourceAddress = (
+  { addresses }: Pick<ProbeNetworkInterface, "addresses">,
+  target: Ip,
+): Ip | undefined =>
   addresses
     .filter(({ address, prefixLength, tentative }) => {
       const subnet = parsePrefix(`${address}/${prefixLength}`)

@@ -1,31 +1,31 @@
 import type { ProbeResult } from "../../diagnosis/observations.ts"
 import { parseMac } from "../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Family, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { SessionReport } from "../session/messages.ts"
+import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
+import type { BgpSessionReport } from "../session/messages.ts"
 import {
   toProbeFailure,
-  type ProbeLink,
+  type ProbeNetworkInterface,
   type ProbeContext,
-  toProbeSystemError,
+  toProbeFailureFromErrno,
   toProbeSuccess,
   maxNeighborsRead,
 } from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 
 /** The egress interface and next hop towards a BGP peer. */
-export interface RouterPath {
-  readonly link: ProbeLink
+export interface NextHopToBgpPeer {
+  readonly link: ProbeNetworkInterface
   readonly peer: Ip
   /** The next hop toward the peer. Absent if the peer is directly connected. */
   readonly gateway?: Ip
 }
 
 /** Looks up the route to a BGP peer in the kernel. Sends no packets. */
-export function findRouterPath(
-  { transport, address }: Pick<SessionReport, "transport" | "address">,
+export function findNextHopToBgpPeer(
+  { transport, address }: Pick<BgpSessionReport, "transport" | "address">,
   { host, links }: Pick<ProbeContext, "host" | "links">,
-): ProbeResult<RouterPath> {
+): ProbeResult<NextHopToBgpPeer> {
   const peer = parseIp(transport.remote.address) ?? parseIp(address)
   if (peer === undefined) return toProbeFailure("not-known", "the address of the BGP peer is not known yet")
   // A link-local peer cannot be found by a route lookup.
@@ -33,7 +33,7 @@ export function findRouterPath(
   if (named !== undefined) return toProbeSuccess({ link: named, peer })
   const path = host.reach(peer, transport.vrf)
   if (!path.ok && /^E(NET|HOST)UNREACH$/.test(path.error.code)) return toProbeFailure("no-route", path.error.message)
-  if (!path.ok) return toProbeSystemError(path.error)
+  if (!path.ok) return toProbeFailureFromErrno(path.error)
   const link = links.find(({ index }) => index === path.value.interfaceIndex)
   const gateway = path.value.gateway === undefined ? undefined : parseIp(path.value.gateway)
   if (link === undefined) return toProbeFailure("failed", "the interface that leads to the BGP peer no longer exists")
@@ -42,7 +42,7 @@ export function findRouterPath(
 
 /** Resolves the MAC of the peer or its gateway, from the neighbor table if possible. */
 export async function resolveNextHopMac(
-  { link, peer, gateway }: RouterPath,
+  { link, peer, gateway }: NextHopToBgpPeer,
   context: ProbeContext,
 ): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
@@ -59,7 +59,7 @@ export async function resolveNextHopMac(
 }
 
 /** Selects a source address: one in the subnet of `near`, or else any that is not link-local. */
-export const selectSourceAddress = (link: ProbeLink, family: Family, near: Ip): Ip | undefined =>
+export const selectSourceAddress = (link: ProbeNetworkInterface, family: IpFamily, near: Ip): Ip | undefined =>
   (getIpFamily(near) === family ? findSourceAddress(link, near) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)

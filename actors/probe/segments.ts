@@ -1,5 +1,5 @@
-import { type Family, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
-import type { ProbeLink } from "./context.ts"
+import { type IpFamily, getIpFamily, type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
+import type { ProbeNetworkInterface } from "./context.ts"
 import type { AnnouncingNode } from "./messages.ts"
 import { findSourceAddress } from "./resolver.ts"
 
@@ -11,11 +11,11 @@ const maxLinks = 4
  * 2. The interfaces that the L2Advertisement names. They are assumed to have the same names on all nodes.
  * 3. The segment of the announcing node, and interfaces without an address, such as a VLAN for Service traffic.
  */
-export function selectProbeLinks(
+export function selectProbeInterfaces(
   address: Ip,
-  links: readonly ProbeLink[],
+  links: readonly ProbeNetworkInterface[],
   leader: AnnouncingNode | undefined,
-): readonly ProbeLink[] {
+): readonly ProbeNetworkInterface[] {
   const family = getIpFamily(address)
   const eligible = links.filter(
     (link) => link.canAnnounce && (family === "ipv4" || link.addresses.some((own) => own.address.includes(":"))),
@@ -32,8 +32,8 @@ export function selectProbeLinks(
 
 /** Returns the IP address of the announcing node that is in a subnet of this node's interface `link`, if there is one. */
 export const findLeaderAddress = (
-  link: Pick<ProbeLink, "addresses">,
-  family: Family,
+  link: Pick<ProbeNetworkInterface, "addresses">,
+  family: IpFamily,
   leader: AnnouncingNode | undefined,
 ): Ip | undefined =>
   leader?.addresses

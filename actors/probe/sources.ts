@@ -1,4 +1,4 @@
-import type { SourceRoute } from "../../diagnosis/observations.ts"
+import type { ReturnRouteForPrefix } from "../../diagnosis/observations.ts"
 import { type Ip, ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -31,7 +31,7 @@ export function pickAddressInPrefix(
 }
 
 /** Removes each source prefix that has the same return path as its enclosing prefix. Sorts the rest by length, longest first. */
-export function aggregateSourceRoutes(sources: readonly SourceRoute[]): readonly SourceRoute[] {
+export function aggregateReturnRoutes(sources: readonly ReturnRouteForPrefix[]): readonly ReturnRouteForPrefix[] {
   const parsed = sources.flatMap((source) => {
     const prefix = parsePrefix(source.prefix)
     return prefix === undefined ? [] : [{ source, prefix }]
@@ -49,5 +49,5 @@ export function aggregateSourceRoutes(sources: readonly SourceRoute[]): readonly
  * Returns true if two source prefixes have the same `rp_filter` result and return interface. Gateways are compared only for
  * rejected prefixes, so that the routes to the Pod subnets of all nodes can be merged.
  */
-const hasSameResult = (a: SourceRoute, b: SourceRoute): boolean =>
+const hasSameResult = (a: ReturnRouteForPrefix, b: ReturnRouteForPrefix): boolean =>
   a.accepted === b.accepted && a.returnInterface === b.returnInterface && (a.accepted || a.gateway === b.gateway)

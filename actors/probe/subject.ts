@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ProbeTargets } from "../../diagnosis/observations.ts"
-import type { ServiceDetails, ProbedService } from "../announcer/service-details.ts"
-import type { SessionReport } from "../session/messages.ts"
-import type { EndpointTarget, AnnouncingNode, ProbeSubject } from "./messages.ts"
+import type { ProbeRequestOptions } from "../../diagnosis/observations.ts"
+import type { ServiceDiagnosisDetails, ProbedService } from "../announcer/service-details.ts"
+import type { BgpSessionReport } from "../session/messages.ts"
+import type { EndpointProbeTarget, AnnouncingNode, ServiceProbeTargets } from "./messages.ts"
 
 /**
  * The maximum number of endpoints to probe. This and the following limits bound the duration and the traffic of a
@@ -13,20 +13,20 @@ const maxAddresses = 4
 const maxPorts = 128
 
 /** Collects the addresses, ports, endpoints and peers that may be probed for one Service. */
-export function buildProbeSubject(
+export function buildServiceProbeTargets(
   known: ProbedService,
-  { members, nodes }: Pick<ServiceDetails, "members" | "nodes">,
-  sessions: readonly SessionReport[],
+  { members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes">,
+  sessions: readonly BgpSessionReport[],
   nodeName: string,
-  targets: ProbeTargets,
-): ProbeSubject {
+  targets: ProbeRequestOptions,
+): ServiceProbeTargets {
   const endpoints = known.endpoints.flatMap(({ addresses, tcpPorts = [], nodeName: node, ready = true }) =>
     addresses.flatMap((address) =>
-      tcpPorts.map((port): EndpointTarget => omitUndefined({ address, port, ready, node })),
+      tcpPorts.map((port): EndpointProbeTarget => omitUndefined({ address, port, ready, node })),
     ),
   )
   // Local endpoints come first, so that the limit does not cut them off.
-  const rankLocal = (endpoint: EndpointTarget) => Number(endpoint.node === nodeName)
+  const rankLocal = (endpoint: EndpointProbeTarget) => Number(endpoint.node === nodeName)
   endpoints.sort((a, b) => rankLocal(b) - rankLocal(a))
   return omitUndefined({
     addresses: known.addresses.slice(0, maxAddresses),
@@ -41,9 +41,9 @@ export function buildProbeSubject(
 
 function findAnnouncingNode(
   known: ProbedService,
-  { leader: node = known.leader, interfaces }: ProbeTargets,
-  members: ServiceDetails["members"],
-  nodes: ServiceDetails["nodes"],
+  { leader: node = known.leader, interfaces }: ProbeRequestOptions,
+  members: ServiceDiagnosisDetails["members"],
+  nodes: ServiceDiagnosisDetails["nodes"],
   nodeName: string,
 ): AnnouncingNode | undefined {
   if (node === undefined) return undefined

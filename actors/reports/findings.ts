@@ -1,27 +1,31 @@
 import { isDeepStrictEqual } from "node:util"
-import { type ClusterApi, maxServiceFindings, type ServiceFinding } from "../../config/cluster-api.ts"
+import { type ClusterApi, maxServiceProblemsPerReport, type DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { Log } from "../../supervision/actor.ts"
 
 /** The last ServiceReport that was written. */
 export interface LastServiceReport {
-  readonly findings: readonly ServiceFinding[]
+  readonly findings: readonly DetectedServiceProblem[]
   readonly atMs: number
   /** The number of Service problems that did not fit into the ServiceReport. */
   readonly omittedCount: number
 }
 
-export const noServiceReport: LastServiceReport = { findings: [], atMs: Number.NEGATIVE_INFINITY, omittedCount: 0 }
+export const initialLastServiceReport: LastServiceReport = {
+  findings: [],
+  atMs: Number.NEGATIVE_INFINITY,
+  omittedCount: 0,
+}
 
 /** The interval at which a ServiceReport is renewed. The controller ignores a report that is not renewed. */
 const repeatReportMs = 15_000
 
 /** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
-export function reportFindings(
+export function writeServiceReportIfDue(
   before: LastServiceReport,
-  all: readonly ServiceFinding[],
+  all: readonly DetectedServiceProblem[],
   { self, nowMs, api, log }: ReportContext,
 ): LastServiceReport {
-  const findings = all.slice(0, maxServiceFindings)
+  const findings = all.slice(0, maxServiceProblemsPerReport)
   const omittedCount = all.length - findings.length
   if (omittedCount > 0 && before.omittedCount === 0)
     log.warn("the ServiceReport is full; some affected Services are omitted", {

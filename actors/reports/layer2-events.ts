@@ -1,9 +1,9 @@
-import { describeCause } from "../../cluster/liveness/silence.ts"
+import { describeFailureCause } from "../../cluster/liveness/silence.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
-import { describeGossipSplit } from "./split-texts.ts"
+import { describeGossipSplitBrain } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
-export interface AddressEvent {
+export interface Layer2KubernetesEvent {
   readonly ip: string
   readonly type: "Normal" | "Warning"
   readonly reason: string
@@ -11,20 +11,20 @@ export interface AddressEvent {
 }
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
-export function toAddressEvent(
+export function toLayer2KubernetesEvent(
   { interface: name, mac: own, event }: Layer2Event,
   node: string,
   handOverReason?: string,
-): AddressEvent | undefined {
+): Layer2KubernetesEvent | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
-      const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeCause(cause)}`
+      const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeFailureCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {
       const { ip, node: other, mac } = event
-      const message = describeGossipSplit(node, { ip, node: other, mac, interface: name, ownMac: own })
+      const message = describeGossipSplitBrain(node, { ip, node: other, mac, interface: name, ownMac: own })
       return { ip, type: "Warning", reason: "splitBrain", message }
     }
     case "conflict": {

@@ -1,17 +1,17 @@
-import type { FindingReason, ServiceFinding } from "../../config/cluster-api.ts"
+import type { ServiceProblemReason, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import {
   formatSummaryLine,
-  summarizeSilentLeader,
-  summarizeLostReplies,
-  summarizeLostRequests,
+  summarizeLeaderNotReplying,
+  summarizeLostNeighborReplies,
+  summarizeLostNeighborRequests,
   type FailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
-export type RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
+export type Layer2RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
 
 interface CounterSample {
   readonly atMs: number
@@ -36,17 +36,17 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  * Diagnoses Services that this node announces but other nodes report as unreachable. This node's ARP and NDP counters show
  * whether the requests or the replies are lost.
  */
-export function findLeaderProblems(
-  before: RequestCounterBaselines,
+export function diagnoseUnreachableServices(
+  before: Layer2RequestCounterBaselines,
   unreachable: ReadonlyMap<ServiceKey, ReportedService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
   nowMs: number,
-): { readonly baselines: RequestCounterBaselines; readonly findings: readonly ServiceFinding[] } {
+): { readonly baselines: Layer2RequestCounterBaselines; readonly findings: readonly DetectedServiceProblem[] } {
   const sum = (counts: Readonly<Record<string, number>>, ips: readonly string[]) =>
     ips.reduce((total, ip) => total + (counts[ip] ?? 0), 0)
   const baselines = new Map<ServiceKey, CounterSample>()
-  const findings: ServiceFinding[] = []
+  const findings: DetectedServiceProblem[] = []
   for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
     const known = before.get(service)
@@ -68,8 +68,8 @@ function classifyLoss(
   self: string,
   requests: number,
   replies: number,
-): readonly [FindingReason, FailureSummary] {
-  if (requests === 0) return ["RequestsLost", summarizeLostRequests(address, self)]
-  if (replies === 0) return ["NotAnswering", summarizeSilentLeader(address, self)]
-  return ["RepliesLost", summarizeLostReplies(address, self, true)]
+): readonly [ServiceProblemReason, FailureSummary] {
+  if (requests === 0) return ["RequestsLost", summarizeLostNeighborRequests(address, self)]
+  if (replies === 0) return ["NotAnswering", summarizeLeaderNotReplying(address, self)]
+  return ["RepliesLost", summarizeLostNeighborReplies(address, self, true)]
 }

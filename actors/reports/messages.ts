@@ -1,27 +1,27 @@
-import type { WitnessConflict } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import type { StateUpdate } from "../../supervision/desired-state.ts"
+import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
-import type { PeersUpdate, SessionReport } from "../session/messages.ts"
+import type { DesiredPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
-export type ReportsCommand =
-  | ServicesUpdate
-  | PeersUpdate
+export type SpeakerReportsCommand =
+  | ReportedServicesUpdate
+  | DesiredPeersUpdate
   /** The state of this node's BGP sessions. */
-  | { readonly kind: "sessions"; readonly sessions: readonly SessionReport[] }
+  | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
   | Layer2NetworkState
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
   | Layer2Event
 
 /** An update of the Services that this node may announce. */
-export interface ServicesUpdate {
+export interface ReportedServicesUpdate {
   readonly kind: "services"
-  readonly update: StateUpdate<ServicesUpdateHeader, ServiceKey, ReportedService>
+  readonly update: DesiredStateUpdate<ReportedServicesHeader, ServiceKey, ReportedService>
 }
 
-/** The fields of a `ServicesUpdate` that apply to all Services. */
-export interface ServicesUpdateHeader {
+/** The fields of a `ReportedServicesUpdate` that apply to all Services. */
+export interface ReportedServicesHeader {
   /**
    * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
    * because the thread may still answer for the addresses of an older table.
@@ -68,7 +68,7 @@ export interface Layer2NetworkState {
   /** The MACs of this node's interfaces. */
   readonly macs: readonly string[]
   /** The addresses that another node also claims, according to the split-brain witness. */
-  readonly conflicts: readonly WitnessConflict[]
+  readonly conflicts: readonly SplitBrainWitnessConflict[]
   /**
    * The reason why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a
    * shutdown.

@@ -1,19 +1,19 @@
-import type { ServiceFinding } from "../../config/cluster-api.ts"
+import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatSummaryLine, summarizeLostReplies } from "../../diagnosis/summary-line.ts"
+import { formatSummaryLine, summarizeLostNeighborReplies } from "../../diagnosis/summary-line.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
-export const findSilentLeaders = (
+export const findServicesWithSilentLeader = (
   services: ReadonlyMap<ServiceKey, ReportedService>,
   { silentLeaders }: Pick<Layer2NetworkState, "silentLeaders">,
-): readonly ServiceFinding[] =>
+): readonly DetectedServiceProblem[] =>
   silentLeaders.size === 0
     ? []
     : [...services].flatMap(([service, { uid, ips }]) => {
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        const message = formatSummaryLine(service, summarizeLostReplies(ip, leader, false))
+        const message = formatSummaryLine(service, summarizeLostNeighborReplies(ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]
       })

@@ -1,41 +1,55 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { WitnessConflict } from "../../cluster/witness/messages.ts"
-import type { ClusterApi, ServiceFinding } from "../../config/cluster-api.ts"
+import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
-import { type SplitBrains, recordSplitBrain, renewSplitBrains, toSplitBrainFindings } from "./split-brains.ts"
-import { type RequestCounterBaselines, isReportedUnreachable, findLeaderProblems } from "./leader-findings.ts"
-import { noServiceReport, type LastServiceReport, reportFindings } from "./findings.ts"
-import type { ReportedService, Layer2NetworkState, ReportsCommand } from "./messages.ts"
-import { ServiceStatuses } from "./service-statuses.ts"
-import { noSessionOutages, type SessionOutages, findSessionProblems, updateSessionOutages } from "./sessions.ts"
-import { describeWitnessConflict } from "./split-texts.ts"
-import { findSilentLeaders } from "./no-reply.ts"
-import { toAddressEvent, type AddressEvent } from "./layer2-events.ts"
+import {
+  type SplitBrainRecords,
+  recordSplitBrain,
+  refreshSplitBrainRecords,
+  toSplitBrainFindings,
+} from "./split-brains.ts"
+import {
+  type Layer2RequestCounterBaselines,
+  isReportedUnreachable,
+  diagnoseUnreachableServices,
+} from "./leader-findings.ts"
+import { initialLastServiceReport, type LastServiceReport, writeServiceReportIfDue } from "./findings.ts"
+import type { ReportedService, Layer2NetworkState, SpeakerReportsCommand } from "./messages.ts"
+import { AnnouncementStatusTracker } from "./service-statuses.ts"
+import {
+  initialBgpSessionOutages,
+  type BgpSessionOutages,
+  findServicesWithoutBgpSession,
+  updateBgpSessionOutages,
+} from "./sessions.ts"
+import { describeWitnessSplitBrain } from "./split-texts.ts"
+import { findServicesWithSilentLeader } from "./no-reply.ts"
+import { toLayer2KubernetesEvent, type Layer2KubernetesEvent } from "./layer2-events.ts"
 
-export interface ReportsConfig {
+export interface SpeakerReportsConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
 }
 
-type Message = ReportsCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
+type Message = SpeakerReportsCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
 
 interface ReportsState {
-  readonly config: ReportsConfig
-  readonly statuses: ServiceStatuses
+  readonly config: SpeakerReportsConfig
+  readonly statuses: AnnouncementStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
   readonly networkState: Layer2NetworkState
-  readonly sessions: SessionOutages
+  readonly sessions: BgpSessionOutages
   /** A problem report for each Service that had no established BGP session at the last check (`sessionsCheckedMs`). */
-  readonly withoutSession: readonly ServiceFinding[]
+  readonly withoutSession: readonly DetectedServiceProblem[]
   readonly sessionsCheckedMs: number
-  readonly splits: SplitBrains
+  readonly splits: SplitBrainRecords
   readonly reported: LastServiceReport
   /** The Services that this node announces and that are reported unreachable. */
   readonly unreachable: Map<ServiceKey, ReportedService>
-  readonly baselines: RequestCounterBaselines
+  readonly baselines: Layer2RequestCounterBaselines
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
   readonly checkedMs: number
@@ -69,18 +83,18 @@ const firstCheckMs = 12_000
  * Writes ServiceL2Status, ServiceBGPStatus, layer 2 Events and the ServiceReport. It is separate from the announcer, so
  * that a crash here does not delay a fail-over.
  */
-export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
+export const speakerReportsActor: Actor<SpeakerReportsConfig, ReportsState, Message> = {
   kind: "reports",
   start: (config, { environment }) => ({
     config,
-    statuses: new ServiceStatuses(),
+    statuses: new AnnouncementStatusTracker(),
     writeByMs: undefined,
     networkState: initialNetworkState,
-    sessions: noSessionOutages,
+    sessions: initialBgpSessionOutages,
     withoutSession: [],
     sessionsCheckedMs: Number.NEGATIVE_INFINITY,
     splits: new Map(),
-    reported: noServiceReport,
+    reported: initialLastServiceReport,
     unreachable: new Map(),
     baselines: new Map(),
     startedMs: environment.clock.monotonicMs(),
@@ -120,11 +134,11 @@ export const reportsActor: Actor<ReportsConfig, ReportsState, Message> = {
 /** Stores the state of the BGP sessions, and schedules periodic checks while a session is down. */
 function onSessionsChanged(
   state: ReportsState,
-  changes: Parameters<typeof updateSessionOutages>[1],
+  changes: Parameters<typeof updateBgpSessionOutages>[1],
   context: Context<Message>,
 ): ReportsState {
   const nowMs = context.environment.clock.monotonicMs()
-  const sessions = updateSessionOutages(state.sessions, changes, nowMs)
+  const sessions = updateBgpSessionOutages(state.sessions, changes, nowMs)
   if (sessions.missingSinceMs.size === 0) return scheduleCheck({ ...state, sessions, withoutSession: [] }, context)
   const dueMs = Math.max(nowMs, state.sessionsCheckedMs + checkIntervalMs, state.startedMs + firstCheckMs)
   context.timers.set("check-sessions", dueMs - nowMs, { kind: "check-sessions" })
@@ -136,7 +150,7 @@ function checkSessions(state: ReportsState, context: Context<Message>): ReportsS
   const { services } = statuses
   const sessionsCheckedMs = context.environment.clock.monotonicMs()
   const withoutSession = services
-    ? findSessionProblems(services, (service) => statuses.listPeers(service), sessions, sessionsCheckedMs)
+    ? findServicesWithoutBgpSession(services, (service) => statuses.listPeers(service), sessions, sessionsCheckedMs)
     : []
   return onSessionsChanged(scheduleCheck({ ...state, sessionsCheckedMs, withoutSession }, context), {}, context)
 }
@@ -158,7 +172,7 @@ function writeStatuses(state: ReportsState): ReportsState {
 
 function onLayer2Event(state: ReportsState, message: Layer2Event, context: Context<Message>): ReportsState {
   const { config, networkState } = state
-  const serviceEvent = toAddressEvent(message, config.nodeName, networkState.handOverReason)
+  const serviceEvent = toLayer2KubernetesEvent(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
   const nowMs = context.environment.clock.monotonicMs()
   const splits = recordSplitBrain(state.splits, message, networkState, config.nodeName, nowMs)
@@ -176,16 +190,17 @@ function onNetworkState(
     (conflict) => conflict.ownEpoch !== undefined && !known.has(getConflictKey(conflict)),
   )
   for (const conflict of changes) {
-    const message = describeWitnessConflict(config.nodeName, networkState.macs, conflict)
+    const message = describeWitnessSplitBrain(config.nodeName, networkState.macs, conflict)
     recordEvent(state, { ip: conflict.ip, type: "Warning", reason: "splitBrain", message })
   }
   return scheduleCheck({ ...state, networkState }, context)
 }
 
-const getConflictKey = ({ ip, node, ownEpoch }: WitnessConflict): string => `${ip} ${node} ${ownEpoch !== undefined}`
+const getConflictKey = ({ ip, node, ownEpoch }: SplitBrainWitnessConflict): string =>
+  `${ip} ${node} ${ownEpoch !== undefined}`
 
 /** Records an Event on each Service that has the address. */
-function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: AddressEvent): void {
+function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, message }: Layer2KubernetesEvent): void {
   for (const key of statuses.getServicesByAddress(ip)) {
     const uid = statuses.services?.get(key)?.uid ?? ""
     const target = { key, uid, component: "metallb-speaker", summaryNode: config.nodeName }
@@ -218,19 +233,19 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
   const state = { ...before, checkedMs: nowMs, isCheckScheduled: false }
   // Wait for the announcer's first update.
   if (services === undefined) return scheduleCheck(state, context)
-  const splits = renewSplitBrains(state.splits, networkState, config.nodeName, nowMs)
-  const own = findLeaderProblems(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
+  const splits = refreshSplitBrainRecords(state.splits, networkState, config.nodeName, nowMs)
+  const own = diagnoseUnreachableServices(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [
     ...toSplitBrainFindings(splits, services, networkState),
-    ...findSilentLeaders(services, networkState),
+    ...findServicesWithSilentLeader(services, networkState),
     ...own.findings,
     ...state.withoutSession,
     // A ServiceReport has a size limit. Sort by Service, so that all speakers report the same Services if the limit is reached.
   ].sort((a, b) => Number(a.service > b.service) - Number(a.service < b.service))
   const reporting = { self: config.nodeName, nowMs, api: config.api, log: context.log }
   return scheduleCheck(
-    { ...state, splits, baselines, reported: reportFindings(state.reported, findings, reporting) },
+    { ...state, splits, baselines, reported: writeServiceReportIfDue(state.reported, findings, reporting) },
     context,
   )
 }

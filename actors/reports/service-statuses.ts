@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
-import { NameIndex, setOrDelete, takeSetValues } from "../../common/collections.ts"
+import { NamesByKeyIndex, setOrDelete, drainSet } from "../../common/collections.ts"
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
-import type { PeerList, PeersUpdate, PrefixRoutes } from "../session/messages.ts"
-import type { ReportedService, ServicesUpdateHeader, ServicesUpdate } from "./messages.ts"
+import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, RoutesForPrefix } from "../session/messages.ts"
+import type { ReportedService, ReportedServicesHeader, ReportedServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
-export class ServiceStatuses {
-  readonly #services = new DesiredStateReplica<ServicesUpdateHeader, ServiceKey, ReportedService>()
-  readonly #routes = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
-  readonly #byAddress = new NameIndex<string>()
-  readonly #byPrefix = new NameIndex<string>()
+export class AnnouncementStatusTracker {
+  readonly #services = new DesiredStateReplica<ReportedServicesHeader, ServiceKey, ReportedService>()
+  readonly #routes = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
+  readonly #byAddress = new NamesByKeyIndex<string>()
+  readonly #byPrefix = new NamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
   /**
    * The status that `takeChanges` last returned for each Service, separately for layer 2 and BGP. A protocol is absent until
@@ -28,7 +28,7 @@ export class ServiceStatuses {
     return this.#services.header && this.#services.entries
   }
 
-  get peers(): PeerList | undefined {
+  get peers(): DesiredPeersWithoutRoutes | undefined {
     return this.#routes.header
   }
 
@@ -36,7 +36,7 @@ export class ServiceStatuses {
    * Applies an update to the local copy of the Services, and returns the changed keys. Returns undefined if nothing was
    * applied, because the update is only a version check or an earlier update was missed.
    */
-  applyServices({ update }: ServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
+  applyServices({ update }: ReportedServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
       const after = this.#services.entries.get(key)
@@ -51,7 +51,7 @@ export class ServiceStatuses {
    * Applies an update to the local copy of the BGP routes. Returns false if nothing was applied, because the update is only a
    * version check or an earlier update was missed.
    */
-  applyRoutes({ update }: PeersUpdate, context: Sender): boolean {
+  applyRoutes({ update }: DesiredPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
     if (previous === undefined) return false
     const affected =
@@ -71,7 +71,7 @@ export class ServiceStatuses {
    * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
    * if several Services share a prefix, each of them lists the peers of all.
    */
-  listPeers(service: ReportedService | undefined): PeerList {
+  listPeers(service: ReportedService | undefined): DesiredPeersWithoutRoutes {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
@@ -86,7 +86,7 @@ export class ServiceStatuses {
     const { header, entries } = this.#services
     if (header === undefined) return []
     // Keep the Services marked as changed until their layer 2 status can be computed too.
-    const dirty = header.hasLayer2Table ? takeSetValues(this.#dirty) : [...this.#dirty]
+    const dirty = header.hasLayer2Table ? drainSet(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []

@@ -1,28 +1,28 @@
-import type { ServiceFinding } from "../../config/cluster-api.ts"
+import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { formatSummaryLine } from "../../diagnosis/summary-line.ts"
-import { summarizeMissingSession } from "../../diagnosis/session-error.ts"
+import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
-import type { PeerList, SessionReport } from "../session/messages.ts"
+import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
 import type { ReportedService } from "./messages.ts"
 
 /** The BGP sessions of this node, and since when each has been down. */
-export interface SessionOutages {
+export interface BgpSessionOutages {
   /** The desired BGP peers. Undefined before the first update. */
-  readonly peers: PeerList | undefined
-  readonly reports: readonly SessionReport[]
+  readonly peers: DesiredPeersWithoutRoutes | undefined
+  readonly reports: readonly BgpSessionReport[]
   /** The time at which each session went down, by the name of its BGPPeer. */
   readonly missingSinceMs: ReadonlyMap<string, number>
 }
 
-export const noSessionOutages: SessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
+export const initialBgpSessionOutages: BgpSessionOutages = { peers: undefined, reports: [], missingSinceMs: new Map() }
 
 /** Stores the desired BGP peers or the session states, and records when each session went down. */
-export function updateSessionOutages(
-  before: SessionOutages,
-  changes: Partial<Pick<SessionOutages, "peers" | "reports">>,
+export function updateBgpSessionOutages(
+  before: BgpSessionOutages,
+  changes: Partial<Pick<BgpSessionOutages, "peers" | "reports">>,
   nowMs: number,
-): SessionOutages {
+): BgpSessionOutages {
   const { peers, reports } = { ...before, ...changes }
   const up = new Set(reports.flatMap(({ name, state }) => (state === "established" ? [name] : [])))
   const missing = (peers ?? []).flatMap(({ name }) => (up.has(name) ? [] : [name]))
@@ -43,28 +43,28 @@ const minOutageMs = 60_000
  * Returns how long a session must be down before it is reported. With graceful restart it is longer, because the router
  * keeps the routes for some time.
  */
-const reportDelayMs = ({ session: { gracefulRestart } }: PeerList[number]): number =>
+const reportDelayMs = ({ session: { gracefulRestart } }: DesiredPeersWithoutRoutes[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
 /**
  * Returns a problem report for each BGP-only Service whose sessions on this node have all been down longer than the reporting
  * delay.
  */
-export function findSessionProblems(
+export function findServicesWithoutBgpSession(
   services: ReadonlyMap<ServiceKey, ReportedService>,
-  listPeers: (service: ReportedService) => PeerList,
-  { reports, missingSinceMs }: SessionOutages,
+  listPeers: (service: ReportedService) => DesiredPeersWithoutRoutes,
+  { reports, missingSinceMs }: BgpSessionOutages,
   nowMs: number,
-): readonly ServiceFinding[] {
+): readonly DetectedServiceProblem[] {
   if (missingSinceMs.size === 0) return []
-  return [...services].flatMap(([service, known]): readonly ServiceFinding[] => {
+  return [...services].flatMap(([service, known]): readonly DetectedServiceProblem[] => {
     const { uid, ips, bgp, conditions } = known
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
     // If the Service already has the NoSession condition, a speaker has already waited out the delay, so report at once.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
-    const isLost = (peer: PeerList[number]) => {
+    const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)
       return sinceMs !== undefined && (hasCondition || nowMs - sinceMs >= reportDelayMs(peer))
     }
@@ -72,7 +72,7 @@ export function findSessionProblems(
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
-    const message = formatSummaryLine(service, summarizeMissingSession(ips, { ...report, peer }))
+    const message = formatSummaryLine(service, summarizeBgpSessionDown(ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

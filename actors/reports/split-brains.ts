@@ -1,12 +1,12 @@
-import type { ServiceFinding } from "../../config/cluster-api.ts"
+import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import { splitBrainCondition } from "../../decisions/service-conditions.ts"
 import type { ReportedService, Layer2NetworkState } from "./messages.ts"
-import { describeWitnessConflict, describeGossipSplit, type SplitBrainRecord } from "./split-texts.ts"
+import { describeWitnessSplitBrain, describeGossipSplitBrain, type SplitBrainRecord } from "./split-texts.ts"
 
 /** The current split brains, by reason, address and node. */
-export type SplitBrains = ReadonlyMap<string, SplitBrainRecord>
+export type SplitBrainRecords = ReadonlyMap<string, SplitBrainRecord>
 
 const maxSplits = 4096
 /** The time without new evidence after which a split brain counts as ended. */
@@ -17,15 +17,15 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 
 /** Records a layer 2 event if it is evidence of a split brain. */
 export function recordSplitBrain(
-  known: SplitBrains,
+  known: SplitBrainRecords,
   { event, interface: name, mac: ownMac }: Layer2Event,
   { liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
-): SplitBrains {
+): SplitBrainRecords {
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
-    const message = describeGossipSplit(self, { ip, node, mac, interface: name, ownMac })
+    const message = describeGossipSplitBrain(self, { ip, node, mac, interface: name, ownMac })
     return addSplits(known, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
   if (event.kind !== "contested" && event.kind !== "yielded") return known
@@ -34,7 +34,7 @@ export function recordSplitBrain(
   return before === undefined || liveMembers.has(node) ? known : addSplits(known, [{ ...before, lastSeenMs: nowMs }])
 }
 
-function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): SplitBrains {
+function addSplits(known: SplitBrainRecords, more: readonly SplitBrainRecord[]): SplitBrainRecords {
   const splits = new Map(known)
   for (const split of more) {
     const key = getSplitKey(split)
@@ -44,17 +44,17 @@ function addSplits(known: SplitBrains, more: readonly SplitBrainRecord[]): Split
 }
 
 /** Refreshes the timestamp of each ongoing split brain, and removes those without recent evidence. */
-export function renewSplitBrains(
-  before: SplitBrains,
+export function refreshSplitBrainRecords(
+  before: SplitBrainRecords,
   { conflicts, macs, yielded, liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
-): SplitBrains {
+): SplitBrainRecords {
   const byWitness = conflicts.flatMap((conflict): readonly SplitBrainRecord[] => {
     if (conflict.ownEpoch === undefined) return []
     const { ip, node } = conflict
     return [
-      { ip, node, reason: "BothAnnounce", message: describeWitnessConflict(self, macs, conflict), lastSeenMs: nowMs },
+      { ip, node, reason: "BothAnnounce", message: describeWitnessSplitBrain(self, macs, conflict), lastSeenMs: nowMs },
     ]
   })
   const yieldedAddresses = new Set(yielded)
@@ -70,10 +70,10 @@ export function renewSplitBrains(
 
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
 export function toSplitBrainFindings(
-  known: SplitBrains,
+  known: SplitBrainRecords,
   services: ReadonlyMap<ServiceKey, ReportedService>,
   networkState: Layer2NetworkState,
-): readonly ServiceFinding[] {
+): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
   if (known.size === 0 && yielded.size === 0) return []
   const splits = Map.groupBy(known.values(), ({ ip }) => ip)
@@ -90,7 +90,7 @@ export function toSplitBrainFindings(
 function buildFindingFromCondition(
   { conditions, ips }: ReportedService,
   yielded: ReadonlySet<string>,
-): Pick<ServiceFinding, "reason" | "message"> | undefined {
+): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[splitBrainCondition.type]
   if (present?.status !== splitBrainCondition.status || !ips.some((ip) => yielded.has(ip))) return undefined
   return { reason: "GossipSplit", message: present.message }

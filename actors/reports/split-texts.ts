@@ -1,8 +1,8 @@
-import type { WitnessConflict } from "../../cluster/witness/messages.ts"
-import type { ServiceFinding } from "../../config/cluster-api.ts"
+import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
+import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 
 /** A split brain between this node and another. */
-export interface SplitBrainRecord extends Pick<ServiceFinding, "reason" | "message"> {
+export interface SplitBrainRecord extends Pick<DetectedServiceProblem, "reason" | "message"> {
   readonly ip: string
   /** The other node that announces the address. */
   readonly node: string
@@ -20,14 +20,17 @@ interface ObservedClaim {
 }
 
 /** Builds the Event and condition message for a node that still announces an address although gossip considers it dead. */
-export const describeGossipSplit = (self: string, { ip, node, mac, interface: name, ownMac }: ObservedClaim): string =>
+export const describeGossipSplitBrain = (
+  self: string,
+  { ip, node, mac, interface: name, ownMac }: ObservedClaim,
+): string =>
   `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, but is considered dead by node "${self}" (${ownMac})`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
-export const describeWitnessConflict = (
+export const describeWitnessSplitBrain = (
   self: string,
   ownMacs: readonly string[],
-  { ip, node, macs, epoch, ownEpoch }: WitnessConflict,
+  { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
   return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (epochs ${ownEpoch} and ${epoch})`

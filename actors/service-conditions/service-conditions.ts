@@ -3,16 +3,16 @@ import {
   type ClusterApi,
   type DesiredServiceConditions,
   type ReceivedServiceReport,
-  reportTtlMs,
+  speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { type ApiMessage, apiActor } from "../api.ts"
+import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {
   splitBrainCondition,
   type SpeakerFinding,
   type ServiceConditionDefinition,
-  decideCondition,
+  decideServiceCondition,
   reachableCondition,
 } from "../../decisions/service-conditions.ts"
 
@@ -20,7 +20,7 @@ export interface ServiceConditionsConfig {
   readonly api: ClusterApi
 }
 
-type Message = ApiMessage | { readonly kind: "reconcile" }
+type Message = KubernetesWatchMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
   readonly report: ReceivedServiceReport
@@ -61,7 +61,7 @@ export const serviceConditionsActor: Actor<ServiceConditionsConfig, ServiceCondi
   kind: "service-conditions",
   start({ api }, context) {
     const watched = { services: true, serviceReports: true }
-    context.spawn({ id: "api", actor: apiActor, config: { api, watched, subscriber: context.self } })
+    context.spawn({ id: "api", actor: kubernetesWatchActor, config: { api, watched, subscriber: context.self } })
     return {
       api,
       services: new Map(),
@@ -108,7 +108,7 @@ function onReports(
   const nowMs = context.environment.clock.monotonicMs()
   const reportingNodes = new Set(reports.map(({ nodeName }) => nodeName))
   for (const [node, { atMs }] of received)
-    if (!reportingNodes.has(node) && nowMs - atMs >= reportTtlMs) received.delete(node)
+    if (!reportingNodes.has(node) && nowMs - atMs >= speakerReportTtlMs) received.delete(node)
   for (const report of reports) {
     if (received.get(report.nodeName)?.report.renewed === report.renewed) continue
     received.set(report.nodeName, { report, atMs: nowMs, isFresh: hasListedReports })
@@ -119,7 +119,7 @@ function onReports(
 function reconcile(state: ServiceConditionsState, context: Context<Message>): void {
   const nowMs = context.environment.clock.monotonicMs()
   const unexpired = [...state.received.values()].filter(
-    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < reportTtlMs,
+    ({ report, atMs }) => report.findings.length > 0 && nowMs - atMs < speakerReportTtlMs,
   )
   for (const kind of kinds) {
     const services = decideConditions(kind, state, unexpired)
@@ -165,7 +165,7 @@ function decideConditions(
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
     const matching: readonly SpeakerFinding[] = reported.filter((claim) => claim.uid === uid)
-    const condition = decideCondition(kind, known?.conditions[kind.type], matching)
+    const condition = decideServiceCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }
   return wanted

@@ -1,17 +1,17 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { refreshSubtype } from "../../protocols/bgp/iana.ts"
+import { routeRefreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import {
   diffRibOut,
   type RibOutUpdate,
-  buildUpdates,
-  type RefusedRoute,
+  buildBgpUpdates,
+  type UnadvertisableRoute,
   type RibOutContext,
-  type RibBaseline,
+  type RibOutSnapshot,
 } from "../../protocols/bgp/rib-out.ts"
-import { refreshPendingKey } from "../../protocols/bgp/rib-view.ts"
+import { resendMarkerAttributeKey } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
-import type { Family } from "../../protocols/ip.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
 import type { RouteGroup } from "./messages.ts"
 
@@ -28,18 +28,18 @@ export interface AdjRibOut {
   /** True while the socket's buffer is full, until the connection reports `drained`. */
   readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
-  readonly endOfRibDue: readonly Family[]
+  readonly endOfRibDue: readonly IpFamily[]
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
-  readonly refreshEndDue: readonly Family[]
+  readonly refreshEndDue: readonly IpFamily[]
   /** The time of each family's last route refresh, and whether another is scheduled. Mutated in place. */
-  readonly lastRefresh: Map<Family, { readonly atMs: number; isDue: boolean }>
-  readonly refused: readonly RefusedRoute[]
+  readonly lastRefresh: Map<IpFamily, { readonly atMs: number; isDue: boolean }>
+  readonly refused: readonly UnadvertisableRoute[]
   /** The number of desired prefixes, including refused ones. */
   readonly wanted: number
   /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
-  readonly baseline?: RibBaseline
+  readonly baseline?: RibOutSnapshot
   /** The last snapshot of routes that was sent completely. The next route comparison examines only the changes since then. */
-  readonly sentBaseline?: RibBaseline
+  readonly sentBaseline?: RibOutSnapshot
 }
 
 export interface UpdateBatchResult {
@@ -52,7 +52,7 @@ export interface UpdateBatchResult {
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
-export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Family[]): AdjRibOut => ({
+export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
   context,
   sent: new Map(),
   isBlocked: false,
@@ -72,7 +72,7 @@ export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[
     ...ribOut,
     sentBaseline: undefined,
     baseline,
-    pending: buildUpdates(diff, context),
+    pending: buildBgpUpdates(diff, context),
     refused,
     wanted,
   })
@@ -82,18 +82,18 @@ export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[
  * Marks a family's routes for resending (RFC 2918 §4). With enhanced route refresh, sends the BoRR marker (RFC 7313
  * §4.1).
  */
-export function markForRefresh(
+export function markRoutesForRefresh(
   ribOut: AdjRibOut,
-  family: Family,
+  family: IpFamily,
   isEnhanced: boolean,
   connection: BgpConnection,
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
   for (const prefix of sent.keys())
-    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, refreshPendingKey)
+    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, resendMarkerAttributeKey)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
-  connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.begin })
+  connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.begin })
   return { ...rest, refreshEndDue: [...new Set([...refreshEndDue, family])] }
 }
 
@@ -107,7 +107,7 @@ export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): U
     if (next.done === true) {
       for (const family of endOfRibDue) connection.send(buildEndOfRib(family))
       for (const family of refreshEndDue) {
-        connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: refreshSubtype.end })
+        connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.end })
       }
       const baseline = ribOut.baseline ?? ribOut.sentBaseline
       const done = omitUndefined<AdjRibOut>({

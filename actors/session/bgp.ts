@@ -1,7 +1,7 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Actor, Context, Exit } from "../../supervision/actor.ts"
+import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { type RouterAdvertisers, reconcileRouterAdvertisers } from "./advertiser.ts"
 import type {
@@ -10,20 +10,20 @@ import type {
   DesiredPeer,
   KernelRoutesReport,
   BfdPathStates,
-  SessionReport,
+  BgpSessionReport,
 } from "./messages.ts"
 import { type KernelRoutesEvent, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
-import type { PeerImports } from "./kernel-plan.ts"
-import type { ListenerEvent } from "./listener.ts"
-import { type Listeners, reconcileListeners } from "./listeners.ts"
-import { noRoutes } from "./routes-report.ts"
-import { peerActor } from "./peer.ts"
-import type { PeerMessage, PeerEvent } from "./peer-state.ts"
-import { PeerTable } from "./peer-table.ts"
+import type { ImportedPeerRoutes } from "./kernel-plan.ts"
+import type { BgpListenerEvent } from "./listener.ts"
+import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
+import { emptyRoutesReport } from "./routes-report.ts"
+import { bgpPeerActor } from "./peer.ts"
+import type { BgpPeerActorMessage, BgpPeerActorEvent } from "./peer-state.ts"
+import { DesiredPeerTable } from "./peer-table.ts"
 import { defaultConnectBackoff, type ConnectBackoff } from "./settings.ts"
 
 /** Options of the BGP thread. */
-export interface BgpConfig {
+export interface BgpActorConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
   readonly retry?: ConnectBackoff
   /**
@@ -35,26 +35,26 @@ export interface BgpConfig {
 
 type Message =
   | BgpCommand
-  | PeerEvent
-  | ListenerEvent
+  | BgpPeerActorEvent
+  | BgpListenerEvent
   | KernelRoutesEvent
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }
-  | { readonly kind: "peer-exited"; readonly name: string; readonly exit: Exit }
+  | { readonly kind: "peer-exited"; readonly name: string; readonly exit: ActorExit }
   | { readonly kind: "report-due" }
   | { readonly kind: "subscriber-exited"; readonly subscriber: ActorRef<BgpReport> }
 
 interface PeerEntry {
-  readonly ref: ActorRef<PeerMessage>
+  readonly ref: ActorRef<BgpPeerActorMessage>
   readonly desired: DesiredPeer
   /** True if the peer's actor has started and no exit has been reported. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
-  readonly report?: SessionReport
+  readonly report?: BgpSessionReport
   /** Routes imported from the peer. Absent if there are none. */
-  readonly imports?: PeerImports
+  readonly imports?: ImportedPeerRoutes
   /** The reason for the actor's last crash. Kept until it reports another error. */
   readonly crashReason?: string
 }
@@ -63,8 +63,8 @@ interface BgpState {
   readonly retry: ConnectBackoff
   readonly drainMs: number
   readonly peers: ReadonlyMap<string, PeerEntry>
-  readonly table: PeerTable
-  readonly listeners: Listeners
+  readonly table: DesiredPeerTable
+  readonly listeners: BgpListenersById
   readonly advertisers: RouterAdvertisers
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
   readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelRoutesReport }
@@ -88,7 +88,7 @@ const defaultDrainMs = 300
 const shutdownText = "speaker is shutting down"
 
 /** Root actor of the BGP thread, with one child per peer. It resends the desired state to a restarted child. */
-export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
+export const bgpActor: Actor<BgpActorConfig, BgpState, Message> = {
   kind: "bgp",
   supervision: {
     strategy: "one_for_one",
@@ -102,7 +102,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       retry: config.retry ?? defaultConnectBackoff,
       drainMs: config.drainMs ?? defaultDrainMs,
       peers: new Map(),
-      table: new PeerTable(),
+      table: new DesiredPeerTable(),
       listeners: new Map(),
       advertisers: new Map(),
       paths: {},
@@ -123,7 +123,7 @@ export const bgpActor: Actor<BgpConfig, BgpState, Message> = {
       case "routes": {
         const entry = state.peers.get(message.name)
         if (entry?.isAlive === true) context.send(entry.ref, { kind: "routes", replyTo: message.replyTo })
-        else context.send(message.replyTo, noRoutes)
+        else context.send(message.replyTo, emptyRoutesReport)
         return state
       }
       case "subscribe":
@@ -194,7 +194,12 @@ const spawnKernel = (context: BgpContext): ActorRef<KernelRoutesMessage> =>
     started: () => ({ kind: "kernel-started" }),
   })
 
-function onImports(state: BgpState, name: string, imports: PeerImports | undefined, context: BgpContext): BgpState {
+function onImports(
+  state: BgpState,
+  name: string,
+  imports: ImportedPeerRoutes | undefined,
+  context: BgpContext,
+): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || (entry.imports === undefined && imports === undefined)) return state
   const peers = new Map(state.peers).set(name, omitUndefined({ ...entry, imports }))
@@ -220,29 +225,34 @@ const reconcileListenersAndAdvertisers = (
   desired: readonly DesiredPeer[],
   context: BgpContext,
 ): BgpState => {
-  const getPeerRef = (name: string): ActorRef<PeerMessage> | undefined => state.peers.get(name)?.ref
+  const getPeerRef = (name: string): ActorRef<BgpPeerActorMessage> | undefined => state.peers.get(name)?.ref
   const started = (id: string): Message => ({ kind: "listener-started", id })
   return {
     ...state,
-    listeners: reconcileListeners(state.listeners, desired, getPeerRef, context, started),
+    listeners: reconcileBgpListeners(state.listeners, desired, getPeerRef, context, started),
     advertisers: reconcileRouterAdvertisers(state.advertisers, desired, context),
   }
 }
 
-function sendPathState(paths: BfdPathStates, name: string, ref: ActorRef<PeerMessage>, context: BgpContext): void {
+function sendPathState(
+  paths: BfdPathStates,
+  name: string,
+  ref: ActorRef<BgpPeerActorMessage>,
+  context: BgpContext,
+): void {
   const path = paths[name]
   if (path !== undefined) context.send(ref, { kind: "path", path })
 }
 
-const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef<PeerMessage> =>
+const spawnPeer = (state: BgpState, name: string, context: BgpContext): ActorRef<BgpPeerActorMessage> =>
   context.spawn({
     id: name,
-    actor: peerActor,
+    actor: bgpPeerActor,
     config: { name, parent: context.self, retry: state.retry, drainMs: state.drainMs },
     started: () => ({ kind: "peer-started", name }),
   })
 
-type CloseRequest = Extract<PeerMessage, { readonly kind: "close" | "close-for-restart" }>
+type CloseRequest = Extract<BgpPeerActorMessage, { readonly kind: "close" | "close-for-restart" }>
 
 const deconfigured: CloseRequest = {
   kind: "close",
@@ -270,7 +280,7 @@ function onStarted(state: BgpState, name: string, context: BgpContext): BgpState
   return { ...state, peers: new Map(state.peers).set(name, { ...entry, isAlive: true }) }
 }
 
-function onExited(state: BgpState, name: string, exit: Exit, context: BgpContext): BgpState {
+function onExited(state: BgpState, name: string, exit: ActorExit, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, name, context)
@@ -329,7 +339,7 @@ function subscribe(state: BgpState, subscriber: ActorRef<BgpReport>, context: Bg
 
 const isSameRef = (a: ActorRef<never>, b: ActorRef<never>): boolean => a.path === b.path && a.uid === b.uid
 
-function onSessionReport(state: BgpState, received: SessionReport, context: BgpContext): BgpState {
+function onSessionReport(state: BgpState, received: BgpSessionReport, context: BgpContext): BgpState {
   const entry = state.peers.get(received.name)
   if (entry === undefined) return state
   const crashReason = received.lastError === undefined ? entry.crashReason : undefined
@@ -356,7 +366,7 @@ function publish(state: BgpState, context: BgpContext): BgpState {
 
 /** Builds the report of all BGP sessions. It omits peers that are closing or have not reported their session yet. */
 function buildReport(state: BgpState): BgpReport {
-  const sessions: SessionReport[] = []
+  const sessions: BgpSessionReport[] = []
   for (const { report, isClosing } of state.peers.values())
     if (report !== undefined && !isClosing) sessions.push(report)
   const listeners = [...state.listeners.values()].flatMap(({ report }) => (report === undefined ? [] : [report]))

@@ -1,9 +1,9 @@
 import {
-  type Effect,
-  type Event,
-  createSession,
-  type Session,
-  type SessionConfig,
+  type BgpFsmEffect,
+  type BgpFsmEvent,
+  createBgpSession,
+  type BgpSession,
+  type BgpSessionConfig,
   step,
 } from "../../protocols/bgp/session.ts"
 import type { Context } from "../../supervision/actor.ts"
@@ -14,8 +14,8 @@ import type { BgpConnection } from "./connection.ts"
  * resolved (RFC 4271 §6.8, `protocols/bgp/collision.ts`).
  */
 export interface CollidingSession {
-  readonly session: Session
-  /** The connection's key in `PeerState.open`. */
+  readonly session: BgpSession
+  /** The connection's key in `BgpPeerActorState.open`. */
   readonly connection: number
 }
 
@@ -34,18 +34,18 @@ export interface CollidingSessionTimerMessage {
 
 /** Creates the session for a colliding inbound connection, in the Active state. */
 export const createCollidingSession = (
-  config: SessionConfig,
+  config: BgpSessionConfig,
   wasEstablished: boolean,
   connection: number,
 ): CollidingSession => ({
-  session: { ...createSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
+  session: { ...createBgpSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
   connection,
 })
 
 /** Passes an event to a colliding session. Returns undefined if that closes it. */
 export function stepCollidingSession(
   { session: before, connection: number }: CollidingSession,
-  event: Event,
+  event: BgpFsmEvent,
   connection: BgpConnection | undefined,
   context: Context<CollidingSessionTimerMessage>,
 ): CollidingSession | undefined {
@@ -60,7 +60,7 @@ export function stepCollidingSession(
  * routes. Returns true if the session has ended.
  */
 function perform(
-  effect: Effect,
+  effect: BgpFsmEffect,
   connection: BgpConnection | undefined,
   context: Context<CollidingSessionTimerMessage>,
 ): boolean {

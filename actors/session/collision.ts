@@ -2,22 +2,22 @@ import { resolveCollision } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
 import { createCease } from "../../protocols/bgp/notification.ts"
 import {
-  type Effect,
-  type Event,
+  type BgpFsmEffect,
+  type BgpFsmEvent,
   restartSessionTimers,
-  type Session,
-  stableSessionMs,
+  type BgpSession,
+  backoffResetUptimeMs,
 } from "../../protocols/bgp/session.ts"
-import { type BgpConnection, adoptConnection } from "./connection.ts"
+import { type BgpConnection, adoptInboundBgpConnection } from "./connection.ts"
 import type { InboundConnection } from "./incoming.ts"
 import {
-  stepSession,
+  stepBgpSession,
   createConnectionHandlers,
-  getConnectionOptions,
-  performEffect,
-  withConnection,
+  getBgpConnectionOptions,
+  performBgpSessionEffect,
+  withAddedBgpConnection,
 } from "./peer-effects.ts"
-import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
+import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities } from "./report.ts"
 import {
   cancelCollidingSessionTimers,
@@ -27,14 +27,21 @@ import {
 } from "./colliding-session.ts"
 
 /** Passes an event to the peer's BGP state machine. If the peer has two connections, then tries to resolve the collision. */
-export const dispatchEvent = (state: PeerState, event: Event, context: PeerContext): PeerState =>
-  settleCollision(stepSession(state, event, context), context)
+export const dispatchBgpSessionEvent = (
+  state: BgpPeerActorState,
+  event: BgpFsmEvent,
+  context: BgpPeerActorContext,
+): BgpPeerActorState => settleCollision(stepBgpSession(state, event, context), context)
 
 /**
  * Handles a connection that the peer has opened. A session in the Active state uses this connection. If the session already has
  * a connection, a second state machine may run on the new one until the collision is resolved (RFC 4271 §6.8).
  */
-export function onInboundConnection(state: PeerState, incoming: InboundConnection, context: PeerContext): PeerState {
+export function onInboundConnection(
+  state: BgpPeerActorState,
+  incoming: InboundConnection,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { session } = state
   if (session === undefined || state.isClosing || session.state === "idle") {
     incoming.refuse(createCease(ceaseSubcode.connectionRejected))
@@ -42,7 +49,7 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
   }
   if (session.state !== "established") return adopt(state, session, incoming, context)
   if (hasRestarted(state, session, context)) {
-    const ended = dispatchEvent(
+    const ended = dispatchBgpSessionEvent(
       state,
       { kind: "tcp-closed", error: "the peer has restarted and is reconnecting" },
       context,
@@ -59,30 +66,46 @@ export function onInboundConnection(state: PeerState, incoming: InboundConnectio
  * connection would leave the peer without routes until the hold timer expires. In the first seconds of a session, a new
  * connection counts as an ordinary collision instead.
  */
-const hasRestarted = ({ sinceMs }: PeerState, { negotiated }: Session, { environment }: PeerContext): boolean =>
-  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= stableSessionMs
+const hasRestarted = (
+  { sinceMs }: BgpPeerActorState,
+  { negotiated }: BgpSession,
+  { environment }: BgpPeerActorContext,
+): boolean => negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= backoffResetUptimeMs
 
-function adopt(state: PeerState, session: Session, incoming: InboundConnection, context: PeerContext): PeerState {
+function adopt(
+  state: BgpPeerActorState,
+  session: BgpSession,
+  incoming: InboundConnection,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { second } = state
   const id = state.connections + 1
-  const { connection, opened } = adoptConnection(
+  const { connection, opened } = adoptInboundBgpConnection(
     context.environment,
     incoming,
-    getConnectionOptions(state),
+    getBgpConnectionOptions(state),
     createConnectionHandlers(id, context),
   )
   if (session.state === "active") {
-    return dispatchEvent({ ...withConnection(state, id, connection), connection: id, isInbound: true }, opened, context)
+    return dispatchBgpSessionEvent(
+      { ...withAddedBgpConnection(state, id, connection), connection: id, isInbound: true },
+      opened,
+      context,
+    )
   }
   const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
-    ...withConnection(withoutSecond, id, connection),
+    ...withAddedBgpConnection(withoutSecond, id, connection),
     second: createCollidingSession(session.config, session.wasEstablished, id),
   }
   return dispatchCollidingSessionEvent(next, opened, context)
 }
 
-export function dispatchCollidingSessionEvent(state: PeerState, event: Event, context: PeerContext): PeerState {
+export function dispatchCollidingSessionEvent(
+  state: BgpPeerActorState,
+  event: BgpFsmEvent,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
   const second = stepCollidingSession(before, event, state.open.get(before.connection), context)
@@ -91,7 +114,7 @@ export function dispatchCollidingSessionEvent(state: PeerState, event: Event, co
   return settleCollision({ ...rest, second, opens }, context)
 }
 
-function settleCollision(state: PeerState, context: PeerContext): PeerState {
+function settleCollision(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { session, second, isInbound = false } = state
   if (second === undefined || session === undefined) return state
   if (!session.isStarted) return dropSecond(state, context)
@@ -105,7 +128,7 @@ function settleCollision(state: PeerState, context: PeerContext): PeerState {
   }
 }
 
-function dropSecond(state: PeerState, context: PeerContext): PeerState {
+function dropSecond(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { second, ...rest } = state
   if (second === undefined) return state
   cancelCollidingSessionTimers(context)
@@ -119,20 +142,24 @@ function closeCollided(connection: BgpConnection | undefined): void {
 }
 
 /** Resolves a collision in favor of the second connection, and closes the first. */
-function replaceFirst(state: PeerState, second: CollidingSession, context: PeerContext): PeerState {
+function replaceFirst(
+  state: BgpPeerActorState,
+  second: CollidingSession,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { session: before, second: _, ...rest } = state
   if (before === undefined) return state
   const isConnecting = before.state === "connect"
-  if (isConnecting) getConnection(state)?.finish()
-  else closeCollided(getConnection(state))
+  if (isConnecting) getCurrentBgpConnection(state)?.finish()
+  else closeCollided(getCurrentBgpConnection(state))
   cancelCollidingSessionTimers(context)
   const { config, failures } = before
-  const session: Session = { ...second.session, config, failures }
-  const effects: readonly Effect[] = [
+  const session: BgpSession = { ...second.session, config, failures }
+  const effects: readonly BgpFsmEffect[] = [
     { kind: "cancel-timers" },
     ...restartSessionTimers(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
-  const next: PeerState = { ...rest, session, connection: second.connection, isInbound: true }
-  return effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), next)
+  const next: BgpPeerActorState = { ...rest, session, connection: second.connection, isInbound: true }
+  return effects.reduce<BgpPeerActorState>((current, effect) => performBgpSessionEffect(current, effect, context), next)
 }

@@ -1,8 +1,8 @@
-import { FrameReader } from "../../protocols/bgp/framing.ts"
-import type { Notification } from "../../protocols/bgp/notification.ts"
+import { BgpMessageSplitter } from "../../protocols/bgp/framing.ts"
+import type { BgpNotification } from "../../protocols/bgp/notification.ts"
 import { supportsFourOctetAs } from "../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type ReceivedMessage } from "../../protocols/bgp/packet.ts"
-import type { Event } from "../../protocols/bgp/session.ts"
+import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../protocols/bgp/packet.ts"
+import type { BgpFsmEvent } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import type {
@@ -10,10 +10,10 @@ import type {
   NetworkError,
   TcpConnection,
   TcpHandlers,
-  TcpTarget,
-  Environment,
+  TcpConnectOptions,
+  ActorEnvironment,
 } from "../../supervision/environment.ts"
-import type { MessageCounters } from "./counters.ts"
+import type { SentAndReceivedCounters } from "./counters.ts"
 import type { InboundConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
@@ -26,7 +26,7 @@ export interface BgpConnection {
   readonly remoteEnd: Endpoint
   /** All addresses of the interface that has the local address. */
   readonly interfaceAddresses: readonly string[]
-  send(message: Message): boolean
+  send(message: OutgoingBgpMessage): boolean
   /**
    * Sends an encoded message. Returns false if the socket's buffer is full. The `drained` handler is called when it has space
    * again.
@@ -43,7 +43,7 @@ export interface BgpConnectionHandlers {
   /**
    * Receives a batch of events for the BGP state machine, in order. It is never called while the peer actor handles a message.
    */
-  events(events: readonly Event[]): void
+  events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
   /** Called once when the connection is gone, also after `finish`. */
@@ -63,14 +63,14 @@ const lingerMs = 1_000
 const sendHoldMinutes = 8
 
 export interface BgpConnectionOptions {
-  readonly counters: MessageCounters
+  readonly counters: SentAndReceivedCounters
   /** If false, the content of received UPDATEs is discarded, and they are only counted. */
   readonly shouldKeepUpdates: boolean
 }
 
-export const openConnection = (
-  environment: Environment,
-  target: TcpTarget,
+export const openBgpConnection = (
+  environment: ActorEnvironment,
+  target: TcpConnectOptions,
   options: BgpConnectionOptions,
   on: BgpConnectionHandlers,
 ): BgpConnection =>
@@ -83,12 +83,12 @@ export const openConnection = (
   )
 
 /** Takes over a connection that the peer has opened, and returns the first event for the session. */
-export function adoptConnection(
-  environment: Environment,
+export function adoptInboundBgpConnection(
+  environment: ActorEnvironment,
   incoming: InboundConnection,
   options: BgpConnectionOptions,
   on: BgpConnectionHandlers,
-): { readonly connection: BgpConnection; readonly opened: Event } {
+): { readonly connection: BgpConnection; readonly opened: BgpFsmEvent } {
   const connection = createConnection(
     environment,
     options,
@@ -103,14 +103,14 @@ export function adoptConnection(
 const noLocalAddressError = "the connection has no local address"
 
 function createConnection(
-  environment: Environment,
+  environment: ActorEnvironment,
   { counters, shouldKeepUpdates }: BgpConnectionOptions,
   on: BgpConnectionHandlers,
   startTcp: (handlers: TcpHandlers) => TcpConnection,
   explain: (error: NetworkError, isOpen: boolean) => string,
   isOpen = false,
-): BgpConnection & { readonly buildOpenedEvent: () => Event | undefined } {
-  const reader = new FrameReader()
+): BgpConnection & { readonly buildOpenedEvent: () => BgpFsmEvent | undefined } {
+  const reader = new BgpMessageSplitter()
   let fourOctet = false
   let isConnected = isOpen
   let ignoresInput = false
@@ -131,7 +131,7 @@ function createConnection(
     data(bytes) {
       if (ignoresInput) return
       const frames = reader.push(bytes)
-      const events: Event[] = []
+      const events: BgpFsmEvent[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
         // Merge consecutive events that only reset the hold timer. A peer that sends a full routing table causes thousands of
@@ -163,7 +163,7 @@ function createConnection(
     },
   })
 
-  function deliverLastEvents(events: readonly Event[]): void {
+  function deliverLastEvents(events: readonly BgpFsmEvent[]): void {
     ignoresInput = true
     on.events(events)
   }
@@ -173,7 +173,7 @@ function createConnection(
     tcp.destroy()
   }
 
-  function buildOpenedEvent(): Event | undefined {
+  function buildOpenedEvent(): BgpFsmEvent | undefined {
     const local = getLocalAddress()
     return local === undefined ? undefined : { kind: "tcp-opened", local, ...selectIdentifier() }
   }
@@ -204,7 +204,7 @@ function createConnection(
     cancelSendHold = undefined
   }
 
-  function decodeEvent(bytes: Uint8Array): Event {
+  function decodeEvent(bytes: Uint8Array): BgpFsmEvent {
     counters.received.count(bytes)
     const message = decode(bytes, { fourOctet })
     if (!message.ok) return { kind: "protocol-error", error: message.error }
@@ -248,12 +248,12 @@ function createConnection(
   }
 }
 
-function toEvent(message: ReceivedMessage): Event {
+function toEvent(message: ReceivedBgpMessage): BgpFsmEvent {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }
     case "notification":
-      return { kind: "notification", notification: message satisfies Notification }
+      return { kind: "notification", notification: message satisfies BgpNotification }
     case "route-refresh":
       return { kind: "route-refresh", refresh: message }
     case "update":
@@ -262,7 +262,7 @@ function toEvent(message: ReceivedMessage): Event {
   }
 }
 
-function describeConnectionError(error: NetworkError, target: TcpTarget, isOpen: boolean): string {
+function describeConnectionError(error: NetworkError, target: TcpConnectOptions, isOpen: boolean): string {
   if (isOpen) return describeNetworkError(error)
   if (error.code === "EADDRNOTAVAIL" && target.sourceAddress !== undefined) {
     return `address "${target.sourceAddress}" doesn't exist on this host`

@@ -1,8 +1,8 @@
-import { messageType } from "../../protocols/bgp/iana.ts"
-import type { MessageCounts } from "./messages.ts"
+import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import type { BgpMessageCounts } from "./messages.ts"
 
 /** Counts BGP messages by type, across all connections since the peer actor started. */
-export class MessageCounter {
+export class BgpMessageCounter {
   readonly #byType = new Map<number, number>()
   #total = 0
 
@@ -13,25 +13,25 @@ export class MessageCounter {
     this.#total++
   }
 
-  get counts(): MessageCounts {
+  get counts(): BgpMessageCounts {
     const getCount = (type: number): number => this.#byType.get(type) ?? 0
     return {
-      opens: getCount(messageType.open),
-      updates: getCount(messageType.update),
-      notifications: getCount(messageType.notification),
-      keepalives: getCount(messageType.keepalive),
-      routeRefreshes: getCount(messageType.routeRefresh),
+      opens: getCount(bgpMessageType.open),
+      updates: getCount(bgpMessageType.update),
+      notifications: getCount(bgpMessageType.notification),
+      keepalives: getCount(bgpMessageType.keepalive),
+      routeRefreshes: getCount(bgpMessageType.routeRefresh),
       total: this.#total,
     }
   }
 }
 
-export interface MessageCounters {
-  readonly sent: MessageCounter
-  readonly received: MessageCounter
+export interface SentAndReceivedCounters {
+  readonly sent: BgpMessageCounter
+  readonly received: BgpMessageCounter
 }
 
-export const createMessageCounters = (): MessageCounters => ({
-  sent: new MessageCounter(),
-  received: new MessageCounter(),
+export const createSentAndReceivedCounters = (): SentAndReceivedCounters => ({
+  sent: new BgpMessageCounter(),
+  received: new BgpMessageCounter(),
 })

@@ -1,27 +1,27 @@
-import type { PeerImportSettings } from "../../config/snapshot.ts"
-import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
+import type { PeerRouteImportSettings } from "../../config/snapshot.ts"
+import { ceaseSubcode, bgpErrorCode } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import { parsePrefixRange } from "../../protocols/bgp/import-filter.ts"
-import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
-import { type Notification, createNotification } from "../../protocols/bgp/notification.ts"
+import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
+import { type BgpNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import {
-  emptyRibIn,
-  type ImportContext,
-  type ImportPolicy,
-  type RejectionCounts,
+  createRibIn,
+  type RouteImportContext,
+  type RouteImportPolicy,
+  type RejectedRouteCounts,
   type RibIn,
 } from "../../protocols/bgp/rib-in.ts"
 import { encodeUint16, encodeUint32 } from "../../protocols/bgp/writer.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Family, Ip } from "../../protocols/ip.ts"
-import type { PeerImports } from "./kernel-plan.ts"
-import type { ImportReport, SessionSettings } from "./messages.ts"
+import type { IpFamily, Ip } from "../../protocols/ip.ts"
+import type { ImportedPeerRoutes } from "./kernel-plan.ts"
+import type { RouteImportReport, BgpPeerSettings } from "./messages.ts"
 
 /** The Adj-RIB-In of a peer, with its import policy. Exists while the session is established. */
 export interface RouteImportState {
-  readonly settings: PeerImportSettings
-  readonly policy: ImportPolicy
-  readonly context: ImportContext
+  readonly settings: PeerRouteImportSettings
+  readonly policy: RouteImportPolicy
+  readonly context: RouteImportContext
   /** The imported routes. Mutated in place. */
   readonly rib: RibIn
   readonly publication: { isDue: boolean }
@@ -31,11 +31,11 @@ export interface RouteImportState {
  * Creates the import state of a session, or returns undefined if route import is not configured. The counters in
  * `rejected` persist across sessions.
  */
-export function createImportState(
-  { import: settings, myASN }: SessionSettings,
+export function createRouteImportState(
+  { import: settings, myASN }: BgpPeerSettings,
   local: Ip,
-  negotiated: NegotiatedParameters,
-  rejected: RejectionCounts,
+  negotiated: NegotiatedBgpParameters,
+  rejected: RejectedRouteCounts,
 ): RouteImportState | undefined {
   if (settings === undefined) return undefined
   const ranges = settings.prefixes.map((text) => parsePrefixRange(text))
@@ -49,18 +49,18 @@ export function createImportState(
       families: negotiated.families,
       extendedNextHop: negotiated.extendedNextHop,
     },
-    rib: emptyRibIn(rejected),
+    rib: createRibIn(rejected),
     publication: { isDue: false },
   }
 }
 
 /** Returns the routes to install in the kernel, or undefined if there are none. */
-export function collectPeerImports(
+export function collectImportedPeerRoutes(
   peer: string,
-  { interface: device }: SessionSettings,
+  { interface: device }: BgpPeerSettings,
   importing: RouteImportState | undefined,
-  negotiated: NegotiatedParameters | undefined,
-): PeerImports | undefined {
+  negotiated: NegotiatedBgpParameters | undefined,
+): ImportedPeerRoutes | undefined {
   if (importing === undefined || negotiated === undefined || importing.rib.routes.size === 0) return undefined
   const { settings, context, rib } = importing
   return omitUndefined({
@@ -74,17 +74,17 @@ export function collectPeerImports(
 }
 
 /** Builds Cease/Maximum Number of Prefixes Reached (RFC 4486 §4). */
-export function buildMaxPrefixesNotification(family: Family, maximum: number): Notification {
+export function buildMaxPrefixesNotification(family: IpFamily, maximum: number): BgpNotification {
   const { afi, safi } = afiSafiByFamily[family]
   const data = Uint8Array.of(...encodeUint16(afi), safi, ...encodeUint32(maximum))
-  return createNotification(errorCode.cease, ceaseSubcode.maximumPrefixes, data)
+  return createNotification(bgpErrorCode.cease, ceaseSubcode.maximumPrefixes, data)
 }
 
-export const buildImportReport = (
-  { maximum }: PeerImportSettings,
+export const buildRouteImportReport = (
+  { maximum }: PeerRouteImportSettings,
   importing: RouteImportState | undefined,
-  rejected: RejectionCounts,
-): ImportReport => ({
+  rejected: RejectedRouteCounts,
+): RouteImportReport => ({
   accepted: importing?.rib.routes.size ?? 0,
   maximum,
   surplus: importing?.rib.isOverLimit ?? false,

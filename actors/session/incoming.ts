@@ -1,6 +1,12 @@
 import { encode } from "../../protocols/bgp/packet.ts"
-import type { Notification } from "../../protocols/bgp/notification.ts"
-import type { Endpoint, NetworkError, TcpConnection, TcpHandlers, Environment } from "../../supervision/environment.ts"
+import type { BgpNotification } from "../../protocols/bgp/notification.ts"
+import type {
+  Endpoint,
+  NetworkError,
+  TcpConnection,
+  TcpHandlers,
+  ActorEnvironment,
+} from "../../supervision/environment.ts"
 
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundConnection {
@@ -11,7 +17,7 @@ export interface InboundConnection {
    */
   take(on: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */
-  refuse(notification?: Notification): void
+  refuse(notification?: BgpNotification): void
 }
 
 /** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
@@ -22,8 +28,8 @@ const adoptTimeoutMs = 5_000
 const lingerMs = 1_000
 
 /** Returns the handlers for an accepted connection. They pass it to `onOpen` and buffer its input. */
-export function receiveConnection(
-  environment: Environment,
+export function createInboundTcpHandlers(
+  environment: ActorEnvironment,
   tcp: TcpConnection,
   onOpen: (incoming: InboundConnection) => void,
 ): TcpHandlers {

@@ -5,13 +5,13 @@ import type { Ip } from "../../protocols/ip.ts"
 import { aggregatePrefixes } from "../../protocols/prefix-cover.ts"
 import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Result } from "../../common/result.ts"
-import type { KernelRoute, KernelRule, RoutingChange } from "../../supervision/environment.ts"
+import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../supervision/environment.ts"
 
 /**
  * The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses
  * it.
  */
-export const importRouteProtocolId = 179
+export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 export const routingRulePriority = 17_900
 /**
@@ -28,7 +28,7 @@ const maxNextHops = 16
 export const maxRoutingRules = 1_024
 
 /** The routes imported from one peer. */
-export interface PeerImports {
+export interface ImportedPeerRoutes {
   readonly peer: string
   readonly table: number
   readonly isExternal: boolean
@@ -42,7 +42,7 @@ export interface PeerImports {
  * The input for the policy routing rules of one peer. Packets whose source address is in `prefixes`, which are advertised to
  * the peer, use the routing table with the routes imported from that peer.
  */
-export interface PolicyRoutingSources {
+export interface PolicyRoutingSourcePrefixes {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
@@ -55,10 +55,10 @@ export interface PolicyRoutingSources {
 type NextHop = KernelRoute["nextHops"][number]
 export type NextHopResolver = (nextHop: string, device: string | undefined) => Result<NextHop, string>
 
-/** A set of kernel routes and policy rules, keyed by `toRouteKey` and `toRuleKey`. */
+/** A set of kernel routes and policy rules, keyed by `toKernelRouteKey` and `toRoutingRuleKey`. */
 export interface KernelRoutingState {
   readonly routes: ReadonlyMap<string, KernelRoute>
-  readonly rules: ReadonlyMap<string, KernelRule>
+  readonly rules: ReadonlyMap<string, KernelRoutingRule>
 }
 
 export interface KernelRoutingPlan extends KernelRoutingState {
@@ -69,14 +69,14 @@ export interface KernelRoutingPlan extends KernelRoutingState {
   readonly omittedRules: number
 }
 
-export const toRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
-export const toRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRule): string =>
+export const toKernelRouteKey = ({ table, prefix, metric }: KernelRoute): string => `${table} ${prefix} ${metric}`
+export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }: KernelRoutingRule): string =>
   `${table} ${from} ${priority} ${suppressPrefixLength ?? ""}`
 
 /** Selects, for each prefix and table, the best route with a reachable next hop (RFC 4271 §9.1.2, §9.1.2.1). */
 export function planKernelRoutes(
-  imports: readonly PeerImports[],
-  announced: readonly PolicyRoutingSources[],
+  imports: readonly ImportedPeerRoutes[],
+  announced: readonly PolicyRoutingSourcePrefixes[],
   reach: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
@@ -111,7 +111,7 @@ export function planKernelRoutes(
       metric: importMetric,
       nextHops: selectDistinctHops(best.filter((hop) => hop !== undefined)),
     }
-    routes.set(toRouteKey(route), route)
+    routes.set(toKernelRouteKey(route), route)
   }
   return omitUndefined({ routes, ...planRules(announced), unreachable, unreachableError })
 }
@@ -122,11 +122,13 @@ const selectDistinctHops = (hops: readonly NextHop[]): readonly NextHop[] =>
   [...new Map(hops.map((hop) => [toHopKey(hop), hop])).values()].slice(0, maxNextHops)
 
 /** Returns the policy routing rules for the given source prefixes, which are aggregated so that few rules are needed. */
-function planRules(announced: readonly PolicyRoutingSources[]): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
-  const rules = new Map<string, KernelRule>()
+function planRules(
+  announced: readonly PolicyRoutingSourcePrefixes[],
+): Pick<KernelRoutingPlan, "rules" | "omittedRules"> {
+  const rules = new Map<string, KernelRoutingRule>()
   let omittedRules = 0
-  const add = (rule: KernelRule): void => {
-    if (rules.size < maxRoutingRules) rules.set(toRuleKey(rule), rule)
+  const add = (rule: KernelRoutingRule): void => {
+    if (rules.size < maxRoutingRules) rules.set(toRoutingRuleKey(rule), rule)
     else omittedRules++
   }
   for (const [table, ofTable] of Map.groupBy(announced, (source) => source.table)) {
@@ -150,7 +152,10 @@ const aggregateCidrs = (texts: readonly string[]): readonly string[] =>
  * Returns the changes that lead from `current` to `wanted`. Additions come before removals, so that there is a route at
  * every moment.
  */
-export function diffKernelState(current: KernelRoutingState, wanted: KernelRoutingState): readonly RoutingChange[] {
+export function diffKernelRoutingState(
+  current: KernelRoutingState,
+  wanted: KernelRoutingState,
+): readonly RoutingChange[] {
   const changes: RoutingChange[] = []
   for (const [key, route] of wanted.routes) {
     const known = current.routes.get(key)

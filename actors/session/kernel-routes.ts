@@ -4,17 +4,17 @@ import { err, ok } from "../../common/result.ts"
 import { isIpv6LinkLocal } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { KernelRoute, KernelRule, RoutingChange, KernelRoutingApi } from "../../supervision/environment.ts"
+import type { KernelRoute, KernelRoutingRule, RoutingChange, KernelRoutingApi } from "../../supervision/environment.ts"
 import {
-  type PolicyRoutingSources,
-  diffKernelState,
+  type PolicyRoutingSourcePrefixes,
+  diffKernelRoutingState,
   type KernelRoutingPlan,
   maxRoutingRules,
-  type PeerImports,
+  type ImportedPeerRoutes,
   planKernelRoutes,
   type NextHopResolver,
-  toRouteKey,
-  toRuleKey,
+  toKernelRouteKey,
+  toRoutingRuleKey,
 } from "./kernel-plan.ts"
 import type { KernelRoutesReport } from "./messages.ts"
 
@@ -31,8 +31,8 @@ export type KernelRoutesMessage =
   /** Sets all imported routes, and the source prefixes that need policy routing rules. */
   | {
       readonly kind: "desired"
-      readonly imports: readonly PeerImports[]
-      readonly announced: readonly PolicyRoutingSources[]
+      readonly imports: readonly ImportedPeerRoutes[]
+      readonly announced: readonly PolicyRoutingSourcePrefixes[]
     }
   | { readonly kind: "reconcile" }
   | { readonly kind: "more" }
@@ -42,8 +42,10 @@ export type KernelRoutesMessage =
 interface KernelRoutesState {
   readonly config: KernelRoutesConfig
   /** Troupe's routes and rules as last known in the kernel. Undefined if they could not be read. */
-  installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRule> } | undefined
-  desired: { readonly imports: readonly PeerImports[]; readonly announced: readonly PolicyRoutingSources[] } | undefined
+  installed: { readonly routes: Map<string, KernelRoute>; readonly rules: Map<string, KernelRoutingRule> } | undefined
+  desired:
+    | { readonly imports: readonly ImportedPeerRoutes[]; readonly announced: readonly PolicyRoutingSourcePrefixes[] }
+    | undefined
   plan: KernelRoutingPlan | undefined
   pending: RoutingChange[]
   failed: number
@@ -105,7 +107,7 @@ export const kernelRoutesActor: Actor<KernelRoutesConfig, KernelRoutesState, Ker
   /** Removes Troupe's routes and rules from the kernel, because they would become stale. */
   stop({ installed }, { environment }) {
     if (installed === undefined) return
-    environment.routing?.apply(diffKernelState(installed, { routes: new Map(), rules: new Map() }))
+    environment.routing?.apply(diffKernelRoutingState(installed, { routes: new Map(), rules: new Map() }))
   },
 }
 
@@ -115,8 +117,8 @@ function read(state: KernelRoutesState, { environment, log }: KernelContext): vo
   if (!own.ok) return recordError(state, own.error.message, log)
   const { routes, rules } = own.value
   state.installed = {
-    routes: new Map(routes.map((route) => [toRouteKey(route), route])),
-    rules: new Map(rules.map((rule) => [toRuleKey(rule), rule])),
+    routes: new Map(routes.map((route) => [toKernelRouteKey(route), route])),
+    rules: new Map(rules.map((rule) => [toRoutingRuleKey(rule), rule])),
   }
 }
 
@@ -147,7 +149,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.plan = plan
   state.failed = 0
   state.error = undefined
-  state.pending = [...diffKernelState(installed, plan)].reverse()
+  state.pending = [...diffKernelRoutingState(installed, plan)].reverse()
   if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
   if (plan.omittedRules > 0) {
     const error = `${plan.omittedRules} Service addresses have no routing rule because the limit is ${maxRoutingRules}; advertise aggregated prefixes`
@@ -201,16 +203,16 @@ function applyBatch(state: KernelRoutesState, context: KernelContext): void {
 function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, change: RoutingChange): void {
   switch (change.kind) {
     case "set-route":
-      installed.routes.set(toRouteKey(change.route), change.route)
+      installed.routes.set(toKernelRouteKey(change.route), change.route)
       return
     case "remove-route":
-      installed.routes.delete(toRouteKey(change.route))
+      installed.routes.delete(toKernelRouteKey(change.route))
       return
     case "set-rule":
-      installed.rules.set(toRuleKey(change.rule), change.rule)
+      installed.rules.set(toRoutingRuleKey(change.rule), change.rule)
       return
     case "remove-rule":
-      installed.rules.delete(toRuleKey(change.rule))
+      installed.rules.delete(toRoutingRuleKey(change.rule))
   }
 }
 

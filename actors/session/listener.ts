@@ -2,11 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
-import { type InboundConnection, receiveConnection } from "./incoming.ts"
-import type { ListenerReport } from "./messages.ts"
+import type { TcpAuthenticationKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
+import { type InboundConnection, createInboundTcpHandlers } from "./incoming.ts"
+import type { BgpListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
-import type { PeerMessage } from "./peer-state.ts"
+import type { BgpPeerActorMessage } from "./peer-state.ts"
 
 /*
  *          admit                      incoming, listening
@@ -16,30 +16,30 @@ import type { PeerMessage } from "./peer-state.ts"
  */
 
 /** One listening socket for all peers of one family, port and VRF that may connect to this node. */
-export interface ListenerConfig {
+export interface BgpListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<ListenerEvent>
+  readonly parent: ActorRef<BgpListenerEvent>
 }
 
-export interface ListenerEvent {
+export interface BgpListenerEvent {
   readonly kind: "listener"
   readonly id: string
-  readonly report: ListenerReport
+  readonly report: BgpListenerReport
 }
 
 /** A peer that may connect, with the key that must sign its connection. */
-export interface ConnectionAdmission {
+export interface AllowedInboundPeer {
   readonly name: string
   readonly address: string
-  readonly key: TcpKey
+  readonly key: TcpAuthenticationKey
   readonly minimumTtl?: number
-  readonly ref: ActorRef<PeerMessage>
+  readonly ref: ActorRef<BgpPeerActorMessage>
 }
 
-export type ListenerMessage =
+export type BgpListenerMessage =
   /** Sets the complete list of peers that may connect. */
-  | { readonly kind: "admit"; readonly admissions: readonly ConnectionAdmission[] }
+  | { readonly kind: "admit"; readonly admissions: readonly AllowedInboundPeer[] }
   | {
       readonly kind: "accepted"
       readonly incoming: InboundConnection
@@ -50,13 +50,13 @@ export type ListenerMessage =
   | { readonly kind: "check-device" }
 
 interface ListenerState {
-  readonly config: ListenerConfig
+  readonly config: BgpListenerConfig
   readonly listener?: TcpListener
   /** The ifindex that the socket is bound to. A recreated VRF has the same name and another index. */
   readonly deviceIndex?: number | undefined
   readonly error?: string
   /** The peers that may connect, by address. */
-  readonly admitted: ReadonlyMap<string, ConnectionAdmission>
+  readonly admitted: ReadonlyMap<string, AllowedInboundPeer>
   /** Addresses of the peers whose key is installed on the socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
@@ -70,7 +70,7 @@ const refusalEveryMs = 10_000
 /** The TTL of the listener's packets. With it, even the first packet passes the peer's TTL security (RFC 5082). */
 const maxTtl = 255
 
-export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage> = {
+export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListenerMessage> = {
   kind: "bgp-listener",
   async start(config, context) {
     if (config.at.device !== undefined) context.timers.every("check-device", retryMs, { kind: "check-device" })
@@ -106,16 +106,16 @@ export const listenerActor: Actor<ListenerConfig, ListenerState, ListenerMessage
   stop: ({ listener }) => listener?.close(),
 }
 
-const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: Context<ListenerMessage>) =>
+const getDeviceIndex = ({ config: { at } }: ListenerState, { environment }: Context<BgpListenerMessage>) =>
   at.device === undefined ? undefined : environment.network.interfaceIndex?.(at.device)
 
-async function reopen(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
+async function reopen(state: ListenerState, context: Context<BgpListenerMessage>): Promise<ListenerState> {
   state.listener?.close()
   const next = await open(state, context)
   return report(admit(next, [...next.admitted.values()], context), context)
 }
 
-async function open(state: ListenerState, context: Context<ListenerMessage>): Promise<ListenerState> {
+async function open(state: ListenerState, context: Context<BgpListenerMessage>): Promise<ListenerState> {
   const { environment, self } = context
   const { at } = state.config
   const hasOptions = environment.network.supportsTcpListening === true
@@ -127,7 +127,7 @@ async function open(state: ListenerState, context: Context<ListenerMessage>): Pr
   const deviceIndex = getDeviceIndex(state, context)
   const opened = await environment.network.listenTcp(options, {
     connection: (tcp) =>
-      receiveConnection(environment, tcp, (incoming) =>
+      createInboundTcpHandlers(environment, tcp, (incoming) =>
         context.send(self, {
           kind: "accepted",
           incoming,
@@ -161,13 +161,13 @@ const buildLogFields = ({ config: { at } }: ListenerState): Readonly<Record<stri
  */
 function admit(
   state: ListenerState,
-  admissions: readonly ConnectionAdmission[],
-  context: Context<ListenerMessage>,
+  admissions: readonly AllowedInboundPeer[],
+  context: Context<BgpListenerMessage>,
 ): ListenerState {
   const { listener } = state
-  const admitted = new Map<string, ConnectionAdmission>()
+  const admitted = new Map<string, AllowedInboundPeer>()
   const keyed = new Set<string>()
-  const notify = ({ ref }: ConnectionAdmission, error: string | undefined): void =>
+  const notify = ({ ref }: AllowedInboundPeer, error: string | undefined): void =>
     context.send(ref, omitUndefined({ kind: "listening", error }))
   for (const admission of admissions) {
     const { address, key, name } = admission
@@ -191,8 +191,8 @@ function admit(
 
 function onAccept(
   state: ListenerState,
-  { incoming, secure }: Extract<ListenerMessage, { kind: "accepted" }>,
-  context: Context<ListenerMessage>,
+  { incoming, secure }: Extract<BgpListenerMessage, { kind: "accepted" }>,
+  context: Context<BgpListenerMessage>,
 ): ListenerState {
   const { address } = incoming.remote
   const admission = state.admitted.get(address)
@@ -210,7 +210,7 @@ function refuse(
   state: ListenerState,
   incoming: InboundConnection,
   error: string,
-  { environment, log }: Context<ListenerMessage>,
+  { environment, log }: Context<BgpListenerMessage>,
 ): ListenerState {
   incoming.refuse()
   const refused = state.refused + 1
@@ -221,13 +221,13 @@ function refuse(
   return { ...state, refused, refusalLoggedMs: nowMs }
 }
 
-function report(state: ListenerState, context: Context<ListenerMessage>): ListenerState {
+function report(state: ListenerState, context: Context<BgpListenerMessage>): ListenerState {
   const { config, listener, error, admitted, accepted, refused } = state
   const { address, port, device } = config.at
   context.send(config.parent, {
     kind: "listener",
     id: config.id,
-    report: omitUndefined<ListenerReport>({
+    report: omitUndefined<BgpListenerReport>({
       address,
       port: listener?.local.port ?? port,
       vrf: device,

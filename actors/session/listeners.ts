@@ -2,30 +2,30 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import {
-  type ConnectionAdmission,
-  listenerActor,
-  type ListenerConfig,
-  type ListenerMessage,
+  type AllowedInboundPeer,
+  bgpListenerActor,
+  type BgpListenerConfig,
+  type BgpListenerMessage,
   getWildcardAddress,
 } from "./listener.ts"
-import type { DesiredPeer, ListenerReport } from "./messages.ts"
-import type { PeerMessage } from "./peer-state.ts"
+import type { DesiredPeer, BgpListenerReport } from "./messages.ts"
+import type { BgpPeerActorMessage } from "./peer-state.ts"
 import { computeMinimumTtl } from "./transport.ts"
 
-export interface ListenerEntry {
-  readonly ref: ActorRef<ListenerMessage>
-  readonly admissions: readonly ConnectionAdmission[]
-  readonly report?: ListenerReport
+export interface RunningBgpListener {
+  readonly ref: ActorRef<BgpListenerMessage>
+  readonly admissions: readonly AllowedInboundPeer[]
+  readonly report?: BgpListenerReport
 }
 /** Listener actors by ID: `listener:FAMILY:PORT[:VRF]`. */
-export type Listeners = ReadonlyMap<string, ListenerEntry>
+export type BgpListenersById = ReadonlyMap<string, RunningBgpListener>
 
-type DesiredListener = Pick<ListenerConfig, "id" | "at"> & { readonly admissions: ConnectionAdmission[] }
+type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly admissions: AllowedInboundPeer[] }
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
 function listDesiredListeners(
   peers: readonly DesiredPeer[],
-  getPeerRef: (name: string) => ActorRef<PeerMessage> | undefined,
+  getPeerRef: (name: string) => ActorRef<BgpPeerActorMessage> | undefined,
 ): ReadonlyMap<string, DesiredListener> {
   const byId = new Map<string, DesiredListener>()
   for (const { name, session } of peers) {
@@ -53,21 +53,22 @@ function listDesiredListeners(
 }
 
 /** Starts and stops listeners to match the peers, and sends each its allowed peers. */
-export function reconcileListeners<M>(
-  listeners: Listeners,
+export function reconcileBgpListeners<M>(
+  listeners: BgpListenersById,
   peers: readonly DesiredPeer[],
-  getPeerRef: (name: string) => ActorRef<PeerMessage> | undefined,
+  getPeerRef: (name: string) => ActorRef<BgpPeerActorMessage> | undefined,
   context: Context<M>,
   started: (id: string) => M,
-): Listeners {
+): BgpListenersById {
   const desired = listDesiredListeners(peers, getPeerRef)
-  const next = new Map<string, ListenerEntry>()
+  const next = new Map<string, RunningBgpListener>()
   for (const [id, { ref }] of listeners) if (!desired.has(id)) context.stop(ref)
   for (const [id, { at, admissions }] of desired) {
     const known = listeners.get(id)
     const parent = context.self as ActorRef<never>
     const ref =
-      known?.ref ?? context.spawn({ id, actor: listenerActor, config: { id, at, parent }, started: () => started(id) })
+      known?.ref ??
+      context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
     // Only an existing listener gets its allowed peers here. A new listener gets them when it reports that it has started.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })

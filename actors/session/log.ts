@@ -1,5 +1,5 @@
-import type { Effect } from "../../protocols/bgp/session.ts"
-import type { RefusedRoute } from "../../protocols/bgp/rib-out.ts"
+import type { BgpFsmEffect } from "../../protocols/bgp/session.ts"
+import type { UnadvertisableRoute } from "../../protocols/bgp/rib-out.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { describeDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -12,7 +12,11 @@ const buildLogFields = ({ session }: DesiredPeer): Record<string, unknown> => ({
   peerASN: session.peerASN,
 })
 
-export function logStateChange(log: Log, peer: DesiredPeer, change: Extract<Effect, { kind: "state-changed" }>): void {
+export function logBgpStateChange(
+  log: Log,
+  peer: DesiredPeer,
+  change: Extract<BgpFsmEffect, { kind: "state-changed" }>,
+): void {
   const { from, to, reason } = change
   if (to === "established") return log.info("BGP session established", { event: "sessionUp", ...buildLogFields(peer) })
   if (reason === undefined) return
@@ -36,8 +40,8 @@ const maxLoggedRefusals = 10
 export function logRefusedRoutes(
   log: Log,
   peer: DesiredPeer,
-  before: readonly RefusedRoute[],
-  now: readonly RefusedRoute[],
+  before: readonly UnadvertisableRoute[],
+  now: readonly UnadvertisableRoute[],
 ): void {
   const known = new Set(before.map(({ prefix, reasons }) => `${prefix} ${reasons}`))
   const fresh = now.filter(({ prefix, reasons }) => !known.has(`${prefix} ${reasons}`))
@@ -51,5 +55,5 @@ export function logRefusedRoutes(
 }
 
 /** Logs that a peer exceeded its prefix limit. */
-export const logPrefixLimit = (log: Log, peer: DesiredPeer, maximum: number): void =>
+export const logPrefixLimitExceeded = (log: Log, peer: DesiredPeer, maximum: number): void =>
   log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...buildLogFields(peer), maximum })

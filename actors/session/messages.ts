@@ -1,21 +1,21 @@
-import type { FrrPeerSettings, PeerSession } from "../../config/snapshot.ts"
+import type { FrrPeerSettings, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
-import type { ImportRejection } from "../../protocols/bgp/rib-in.ts"
-import type { Family } from "../../protocols/ip.ts"
-import type { StateUpdate } from "../../supervision/desired-state.ts"
+import type { RouteRejectionReason } from "../../protocols/bgp/rib-in.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
+import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpAuthentication } from "../../supervision/environment.ts"
+import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 
 /** Commands for a BGP backend. */
 export type BgpCommand =
-  | PeersUpdate
+  | DesiredPeersUpdate
   /** Sets all peers and their routes at once, for callers without incremental updates. Sessions of other peers are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
   /** Sets the BFD state of all peers that use BFD. */
   | { readonly kind: "paths"; readonly paths: BfdPathStates }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
-  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<RoutesReport> }
+  | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
   /** Closes all sessions, then replies. Sends Cease/Administrative Shutdown unless graceful restart keeps the routes. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
@@ -23,22 +23,22 @@ export type BgpCommand =
  * An incremental update of the desired BGP peers and routes. The update's `header` lists all peers, and the session of any
  * other peer is closed. Its entries are the routes of each prefix.
  */
-export interface PeersUpdate {
+export interface DesiredPeersUpdate {
   readonly kind: "peers-update"
-  readonly update: StateUpdate<PeerList, string, PrefixRoutes>
+  readonly update: DesiredStateUpdate<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
 }
 
 /** The desired BGP sessions, without their routes. */
-export type PeerList = readonly Omit<DesiredPeer, "routes">[]
+export type DesiredPeersWithoutRoutes = readonly Omit<DesiredPeer, "routes">[]
 
 /** The distinct routes that Services request for one prefix, ordered by the namespace and name of the Service. */
-export type PrefixRoutes = readonly AdvertisedRoute[]
+export type RoutesForPrefix = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
 export interface DesiredPeer {
   /** Name of the BGPPeer object. */
   readonly name: string
-  readonly session: SessionSettings
+  readonly session: BgpPeerSettings
   /**
    * The routes to advertise. A prefix that is in several groups gets the communities of all of them, and the other attributes
    * of the first group.
@@ -64,9 +64,9 @@ export interface BfdPathState {
 }
 
 /** The settings of a BGPPeer, with secrets in plain text. Never log them. */
-export interface SessionSettings extends Omit<PeerSession, "password" | "authentication"> {
+export interface BgpPeerSettings extends Omit<BgpPeerSessionSettings, "password" | "authentication"> {
   readonly password?: string
-  readonly authentication?: TcpAuthentication
+  readonly authentication?: TcpAoMasterKeyTuple
   /** The BGP Identifier to use if there is neither a `routerId` nor an IPv4 address, as a dotted quad. */
   readonly fallbackRouterId?: string
 }
@@ -87,9 +87,9 @@ export interface RouteGroup {
 /** The state of all BGP sessions. Sent after each change, at most every 100 ms. */
 export interface BgpReport {
   readonly kind: "bgp-report"
-  readonly sessions: readonly SessionReport[]
+  readonly sessions: readonly BgpSessionReport[]
   /** The sockets that listen for inbound BGP connections. Absent if there are none. */
-  readonly listeners?: readonly ListenerReport[]
+  readonly listeners?: readonly BgpListenerReport[]
   /** The state of the imported routes in the kernel. Absent if this backend does not manage kernel routes. */
   readonly kernel?: KernelRoutesReport
   /** The reason why FRR has not applied its configuration, if any. */
@@ -97,13 +97,13 @@ export interface BgpReport {
 }
 
 /** Route import counters of one peer. */
-export interface ImportReport {
+export interface RouteImportReport {
   readonly accepted: number
   readonly maximum: number
   /** True if the peer exceeded the prefix limit `maximum`, so that some routes were dropped. */
   readonly surplus: boolean
   /** The number of rejected routes by reason, since the peer actor started. */
-  readonly rejected: Readonly<Record<ImportRejection, number>>
+  readonly rejected: Readonly<Record<RouteRejectionReason, number>>
 }
 
 /** The imported routes and their policy rules, as installed in the kernel. */
@@ -118,7 +118,7 @@ export interface KernelRoutesReport {
 }
 
 /** One listening socket for inbound BGP connections. */
-export interface ListenerReport {
+export interface BgpListenerReport {
   readonly address: string
   readonly port: number
   readonly vrf?: string
@@ -132,13 +132,13 @@ export interface ListenerReport {
 }
 
 /** The state of one BGP session. */
-export interface SessionReport {
+export interface BgpSessionReport {
   readonly name: string
   readonly address: string
   readonly port: number
   /** The configured local AS number. */
   readonly myASN: number
-  readonly peerASN: SessionSettings["peerASN"]
+  readonly peerASN: BgpPeerSettings["peerASN"]
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
@@ -158,18 +158,18 @@ export interface SessionReport {
   readonly prefixesSent: number
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
-  readonly messages?: { readonly sent: MessageCounts; readonly received: MessageCounts }
+  readonly messages?: { readonly sent: BgpMessageCounts; readonly received: BgpMessageCounts }
   /** The number of transitions into Established since the peer actor started. `downs` counts those out of it. */
   readonly ups: number
   readonly downs: number
   /** The capabilities in the most recent OPEN that this node sent. `received` has those of the peer. */
-  readonly offered?: readonly CapabilityReport[]
-  readonly received?: readonly CapabilityReport[]
+  readonly offered?: readonly BgpCapabilityReport[]
+  readonly received?: readonly BgpCapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
-  readonly negotiated?: NegotiatedReport
-  readonly transport: TransportReport
+  readonly negotiated?: NegotiatedParametersReport
+  readonly transport: BgpTransportReport
   /** The counters of routes imported from the peer. Present if route import is configured. */
-  readonly imported?: ImportReport
+  readonly imported?: RouteImportReport
   /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** The last NOTIFICATION sent or received. It is kept after the session recovers. */
@@ -177,7 +177,7 @@ export interface SessionReport {
 }
 
 /** Numbers of BGP messages by type. */
-export interface MessageCounts {
+export interface BgpMessageCounts {
   readonly opens: number
   readonly updates: number
   readonly notifications: number
@@ -187,13 +187,13 @@ export interface MessageCounts {
 }
 
 /** The code and description of a capability in an OPEN. */
-export interface CapabilityReport {
+export interface BgpCapabilityReport {
   readonly code: number
   readonly text: string
 }
 
 /** The TCP parameters of a session, without keys. */
-export interface TransportReport {
+export interface BgpTransportReport {
   /** The local address and port. Absent while there is no connection. */
   readonly local?: Endpoint
   /**
@@ -215,10 +215,10 @@ interface Endpoint {
 }
 
 /** The routes of one session, grouped by path attributes. */
-export interface RoutesReport {
+export interface AdvertisedRoutesReport {
   readonly kind: "routes-report"
   /** Next hop by family. Empty unless the session is established. */
-  readonly nextHops: Partial<Readonly<Record<Family, string>>>
+  readonly nextHops: Partial<Readonly<Record<IpFamily, string>>>
   readonly groups: readonly SentRouteGroup[]
   /** Prefixes that cannot be advertised to this peer, with the reason. */
   readonly refused: readonly { readonly prefix: string; readonly reasons: string }[]
@@ -232,7 +232,7 @@ export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
 }
 
 /** The parameters negotiated in the OPEN messages. */
-export interface NegotiatedReport {
+export interface NegotiatedParametersReport {
   readonly peerASN: number
   /** The peer's BGP Identifier, as a dotted quad. */
   readonly peerRouterId: string
@@ -240,7 +240,7 @@ export interface NegotiatedReport {
   readonly holdSeconds: number
   /** Keepalive interval without jitter. 0 disables KEEPALIVEs. */
   readonly keepaliveSeconds: number
-  readonly families: readonly Family[]
+  readonly families: readonly IpFamily[]
   readonly fourOctetAs: boolean
   readonly extendedMessage: boolean
   /** True if IPv4 routes may have an IPv6 next hop (RFC 8950). */

@@ -1,8 +1,8 @@
-import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
+import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import type { NextHop } from "../../protocols/bgp/rib-out.ts"
-import { type Family, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
-import type { SessionSettings } from "./messages.ts"
+import type { BgpPeerSettings } from "./messages.ts"
 import { listSessionFamilies } from "./offer.ts"
 
 interface Facts {
@@ -12,12 +12,12 @@ interface Facts {
   /** All addresses of the interface that has the local address. */
   readonly interfaceAddresses: readonly string[]
   /** Configured address families. */
-  readonly families: readonly Family[]
-  readonly negotiated: Pick<NegotiatedParameters, "families" | "extendedNextHop">
+  readonly families: readonly IpFamily[]
+  readonly negotiated: Pick<NegotiatedBgpParameters, "families" | "extendedNextHop">
 }
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
-export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> {
+export function selectNextHops(facts: Facts): Readonly<Record<IpFamily, NextHop>> {
   return { ipv4: selectNextHop("ipv4", facts), ipv6: selectNextHop("ipv6", facts) }
 }
 
@@ -25,7 +25,7 @@ export function selectNextHops(facts: Facts): Readonly<Record<Family, NextHop>> 
  * Returns true if the session advertises an IP family other than that of its `local` address. The next hop for that family must
  * then be another address of the interface.
  */
-export const needsInterfaceAddress = (settings: SessionSettings, local: Ip): boolean =>
+export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
   listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /**
@@ -38,9 +38,9 @@ export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAd
   return before.nextHop !== next.nextHop && !interfaceAddresses.includes(before.nextHop)
 }
 
-const familyNames: Readonly<Record<Family, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
+const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
-function selectNextHop(family: Family, facts: Facts): NextHop {
+function selectNextHop(family: IpFamily, facts: Facts): NextHop {
   if (!facts.families.includes(family)) return { kind: "unwanted" }
   if (!facts.negotiated.families.includes(family)) {
     return { kind: "unreachable", reasons: `the peer does not support ${familyNames[family]} unicast` }

@@ -1,20 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SessionCapabilityOffer } from "../../protocols/bgp/session.ts"
-import { type Family, getIpFamily, parseIp } from "../../protocols/ip.ts"
-import type { SessionSettings } from "./messages.ts"
+import { type IpFamily, getIpFamily, parseIp } from "../../protocols/ip.ts"
+import type { BgpPeerSettings } from "./messages.ts"
 
 /** Returns the family of the TCP connection. Unnumbered sessions use IPv6. */
-const getTransportFamily = ({ address }: SessionSettings): Family => {
+const getTransportFamily = ({ address }: BgpPeerSettings): IpFamily => {
   const ip = parseIp(address)
   return ip === undefined ? "ipv6" : getIpFamily(ip)
 }
 
 /** Returns the address families to advertise to the peer. */
-export const listSessionFamilies = (settings: SessionSettings): readonly Family[] =>
+export const listSessionFamilies = (settings: BgpPeerSettings): readonly IpFamily[] =>
   settings.families ?? [getTransportFamily(settings)]
 
 /** Returns the capabilities for the OPEN to this peer. */
-export function selectCapabilities(settings: SessionSettings): SessionCapabilityOffer {
+export function selectCapabilities(settings: BgpPeerSettings): SessionCapabilityOffer {
   const families = listSessionFamilies(settings)
   const { gracefulRestart } = settings
   return omitUndefined({

@@ -1,6 +1,6 @@
-import { ceaseSubcode, errorCode } from "../../protocols/bgp/iana.ts"
+import { ceaseSubcode, bgpErrorCode } from "../../protocols/bgp/iana.ts"
 import { toHardReset, createNotification } from "../../protocols/bgp/notification.ts"
-import type { Event, Session } from "../../protocols/bgp/session.ts"
+import type { BgpFsmEvent, BgpSession } from "../../protocols/bgp/session.ts"
 import type { BfdPathState } from "./messages.ts"
 
 /**
@@ -10,8 +10,8 @@ import type { BfdPathState } from "./messages.ts"
 export function bfdChangeToBgpEvents(
   before: BfdPathState | undefined,
   now: BfdPathState,
-  session: Session | undefined,
-): readonly Event[] {
+  session: BgpSession | undefined,
+): readonly BgpFsmEvent[] {
   if (before === undefined || session === undefined) return []
   if (now.losses > before.losses) return [buildBfdDownEvent(session)]
   if (!now.isUp || before.isUp) return []
@@ -21,14 +21,14 @@ export function bfdChangeToBgpEvents(
   return session.state === "idle" || session.state === "active" ? [retryEvent] : []
 }
 
-const retryEvent: Event = { kind: "retry-timer" }
+const retryEvent: BgpFsmEvent = { kind: "retry-timer" }
 
 /**
  * Builds the event that closes the session with the NOTIFICATION Cease/BFD Down (RFC 9384 §3). The NOTIFICATION is wrapped in a
  * Hard Reset if graceful restart would otherwise keep the routes (RFC 8538).
  */
-function buildBfdDownEvent({ negotiated }: Session): Event {
-  const plain = createNotification(errorCode.cease, ceaseSubcode.bfdDown)
+function buildBfdDownEvent({ negotiated }: BgpSession): BgpFsmEvent {
+  const plain = createNotification(bgpErrorCode.cease, ceaseSubcode.bfdDown)
   const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? toHardReset(plain) : plain
   return { kind: "protocol-error", error: { code, subcode, data, reason: "BFD lost the path to the peer" } }
 }

@@ -1,36 +1,55 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Effect, type Event, step } from "../../protocols/bgp/session.ts"
+import { type BgpFsmEffect, type BgpFsmEvent, step } from "../../protocols/bgp/session.ts"
 import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
-import type { Family } from "../../protocols/ip.ts"
-import { setDesiredRoutes, type AdjRibOut, createAdjRibOut, sendUpdateBatch, markForRefresh } from "./adj-rib-out.ts"
-import { type BgpConnection, type BgpConnectionHandlers, openConnection } from "./connection.ts"
-import { createImportState, buildMaxPrefixesNotification } from "./import-state.ts"
-import { withdrawImportedRoutes, importPeerUpdate } from "./peer-imports.ts"
-import { logStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
-import { getConnection, type PeerContext, type PeerState } from "./peer-state.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
+import {
+  setDesiredRoutes,
+  type AdjRibOut,
+  createAdjRibOut,
+  sendUpdateBatch,
+  markRoutesForRefresh,
+} from "./adj-rib-out.ts"
+import { type BgpConnection, type BgpConnectionHandlers, openBgpConnection } from "./connection.ts"
+import { createRouteImportState, buildMaxPrefixesNotification } from "./import-state.ts"
+import { withdrawImportedRoutes, importRoutesFromPeer } from "./peer-imports.ts"
+import { logBgpStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
+import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
-import { needsInterfaceAddress, shouldReplaceNextHop } from "./next-hops.ts"
+import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
 import { buildRibOutContext } from "./routes.ts"
 
 /** Passes an event to the state machine and performs its effects, without collision handling. */
-export function stepSession(state: PeerState, event: Event, context: PeerContext): PeerState {
+export function stepBgpSession(
+  state: BgpPeerActorState,
+  event: BgpFsmEvent,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   if (state.session === undefined) return state
   const [session, effects] = step(state.session, event, context.environment.random.u32())
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
-  const next = effects.reduce<PeerState>((current, effect) => performEffect(current, effect, context), {
-    ...state,
-    session,
-    opens,
-  })
+  const next = effects.reduce<BgpPeerActorState>(
+    (current, effect) => performBgpSessionEffect(current, effect, context),
+    {
+      ...state,
+      session,
+      opens,
+    },
+  )
   const exceededFamily =
-    event.kind === "update" && event.update !== undefined ? importPeerUpdate(next, event.update, context) : undefined
+    event.kind === "update" && event.update !== undefined
+      ? importRoutesFromPeer(next, event.update, context)
+      : undefined
   return exceededFamily === undefined ? next : stopForPrefixLimit(exceededFamily, next, context)
 }
 
 /** Shuts the session down because the peer exceeded its prefix limit. */
-function stopForPrefixLimit(family: Family, state: PeerState, context: PeerContext): PeerState {
+function stopForPrefixLimit(
+  family: IpFamily,
+  state: BgpPeerActorState,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const maximum = state.importing?.settings.maximum ?? 0
-  const ended = stepSession(
+  const ended = stepBgpSession(
     state,
     { kind: "stop", notification: buildMaxPrefixesNotification(family, maximum) },
     context,
@@ -39,15 +58,19 @@ function stopForPrefixLimit(family: Family, state: PeerState, context: PeerConte
   return { ...ended, lastError }
 }
 
-export function performEffect(state: PeerState, effect: Effect, context: PeerContext): PeerState {
+export function performBgpSessionEffect(
+  state: BgpPeerActorState,
+  effect: BgpFsmEffect,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   switch (effect.kind) {
     case "connect":
       return connect(state, context)
     case "send":
-      getConnection(state)?.send(effect.message)
+      getCurrentBgpConnection(state)?.send(effect.message)
       return effect.message.kind === "open" ? { ...state, opens: { offered: listCapabilities(effect.message) } } : state
     case "close": {
-      getConnection(state)?.finish()
+      getCurrentBgpConnection(state)?.finish()
       const { connection: _, ...rest } = state
       return rest
     }
@@ -64,41 +87,45 @@ export function performEffect(state: PeerState, effect: Effect, context: PeerCon
   }
 }
 
-function connect(state: PeerState, context: PeerContext): PeerState {
+function connect(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   if (state.target === undefined) return state
   const id = state.connections + 1
-  const connection = openConnection(
+  const connection = openBgpConnection(
     context.environment,
     state.target,
-    getConnectionOptions(state),
+    getBgpConnectionOptions(state),
     createConnectionHandlers(id, context),
   )
-  return { ...withConnection(state, id, connection), connection: id, isInbound: false }
+  return { ...withAddedBgpConnection(state, id, connection), connection: id, isInbound: false }
 }
 
-export const getConnectionOptions = ({ counters, desired }: PeerState) => ({
+export const getBgpConnectionOptions = ({ counters, desired }: BgpPeerActorState) => ({
   counters,
   shouldKeepUpdates: desired?.session.import !== undefined,
 })
 
-export const createConnectionHandlers = (id: number, context: PeerContext): BgpConnectionHandlers => ({
+export const createConnectionHandlers = (id: number, context: BgpPeerActorContext): BgpConnectionHandlers => ({
   events: (events) => context.send(context.self, { kind: "received", connection: id, events }),
   drained: () => context.send(context.self, { kind: "drained", connection: id }),
   onClosed: () => context.send(context.self, { kind: "gone", connection: id }),
 })
 
-export const withConnection = (state: PeerState, id: number, connection: BgpConnection): PeerState => ({
+export const withAddedBgpConnection = (
+  state: BgpPeerActorState,
+  id: number,
+  connection: BgpConnection,
+): BgpPeerActorState => ({
   ...state,
   connections: id,
   open: new Map(state.open).set(id, connection),
 })
 
 function onStateChanged(
-  state: PeerState,
-  effect: Extract<Effect, { kind: "state-changed" }>,
-  context: PeerContext,
-): PeerState {
-  if (state.desired !== undefined) logStateChange(context.log, state.desired, effect)
+  state: BgpPeerActorState,
+  effect: Extract<BgpFsmEffect, { kind: "state-changed" }>,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
+  if (state.desired !== undefined) logBgpStateChange(context.log, state.desired, effect)
   const sinceMs = context.environment.clock.wallMs()
   const ups = state.ups + Number(effect.to === "established")
   const downs = state.downs + Number(effect.from === "established")
@@ -119,7 +146,7 @@ function onStateChanged(
  * Records why the session went down. A connection error also mentions the previous failure, because many routers refuse
  * connections for a while after a NOTIFICATION.
  */
-function withLastError(state: PeerState, reason: SessionDownReason | undefined): PeerState {
+function withLastError(state: BgpPeerActorState, reason: SessionDownReason | undefined): BgpPeerActorState {
   if (reason === undefined) return state
   const text = describeDownReason(reason)
   if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
@@ -127,18 +154,18 @@ function withLastError(state: PeerState, reason: SessionDownReason | undefined):
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
 }
 
-function establish(state: PeerState, context: PeerContext): PeerState {
+function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { desired, session } = state
-  const connection = getConnection(state)
+  const connection = getCurrentBgpConnection(state)
   const local = connection?.local
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { interfaceAddresses = [] } = connection ?? {}
   const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
-  if (needsInterfaceAddress(desired.session, local))
+  if (needsNextHopFromInterface(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
-  const importing = createImportState(desired.session, local, negotiated, state.rejected)
+  const importing = createRouteImportState(desired.session, local, negotiated, state.rejected)
   return advertiseRoutes(omitUndefined({ ...state, cause: undefined, ribOut, importing }), context)
 }
 
@@ -146,9 +173,9 @@ function establish(state: PeerState, context: PeerContext): PeerState {
 const nextHopCheckMs = 5_000
 
 /** Selects the next hops again after the interface's addresses may have changed, and readvertises routes with a new next hop. */
-export function recheckNextHops(state: PeerState, context: PeerContext): PeerState {
+export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { ribOut, desired, session } = state
-  const connection = getConnection(state)
+  const connection = getCurrentBgpConnection(state)
   const negotiated = session?.negotiated
   if (ribOut === undefined || desired === undefined || connection === undefined) return state
   const { local, interfaceAddresses } = connection
@@ -163,7 +190,7 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
   const hops = Object.fromEntries(changedFamilies.map((family) => [family, next.nextHops[family]]))
   const moved: AdjRibOut = { ...ribOut, context: { ...ribOut.context, nextHops: { ...nextHops, ...hops } } }
   const refreshed = changedFamilies.reduce<AdjRibOut>(
-    (current, family) => markForRefresh(current, family, false, connection),
+    (current, family) => markRoutesForRefresh(current, family, false, connection),
     moved,
   )
   return advertiseRoutes({ ...state, ribOut: refreshed }, context)
@@ -172,9 +199,13 @@ export function recheckNextHops(state: PeerState, context: PeerContext): PeerSta
 /** Minimum interval between route refreshes. It limits the load, because each small request resends all routes of a family. */
 const minRefreshIntervalMs = 1_000
 
-export function handleRouteRefresh(state: PeerState, family: Family, context: PeerContext): PeerState {
+export function handleRouteRefresh(
+  state: BgpPeerActorState,
+  family: IpFamily,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { ribOut, session } = state
-  const connection = getConnection(state)
+  const connection = getCurrentBgpConnection(state)
   if (ribOut === undefined || connection === undefined) return state
   const nowMs = context.environment.clock.monotonicMs()
   const before = ribOut.lastRefresh.get(family)
@@ -188,20 +219,20 @@ export function handleRouteRefresh(state: PeerState, family: Family, context: Pe
   }
   ribOut.lastRefresh.set(family, { atMs: nowMs, isDue: false })
   const isEnhanced = session?.negotiated?.routeRefresh === "enhanced"
-  return advertiseRoutes({ ...state, ribOut: markForRefresh(ribOut, family, isEnhanced, connection) }, context)
+  return advertiseRoutes({ ...state, ribOut: markRoutesForRefresh(ribOut, family, isEnhanced, connection) }, context)
 }
 
 /** Computes the UPDATEs for the desired routes, and sends the first batch. */
-export function advertiseRoutes(state: PeerState, context: PeerContext): PeerState {
+export function advertiseRoutes(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { ribOut, desired } = state
   if (ribOut === undefined || desired === undefined) return state
   const updated = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
   logRefusedRoutes(context.log, desired, ribOut.refused, updated.refused)
-  return flushUpdates({ ...state, ribOut: updated }, context)
+  return sendPendingBgpUpdates({ ...state, ribOut: updated }, context)
 }
 
-export function flushUpdates(state: PeerState, context: PeerContext): PeerState {
-  const connection = getConnection(state)
+export function sendPendingBgpUpdates(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
+  const connection = getCurrentBgpConnection(state)
   if (state.ribOut === undefined || connection === undefined) return state
   const { ribOut, updatesSent, hasMore } = sendUpdateBatch(state.ribOut, connection)
   if (hasMore) context.timers.set("pump", 0, { kind: "pump" })

@@ -1,63 +1,63 @@
-import type { Notification } from "../../protocols/bgp/notification.ts"
-import type { RejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import type { Event, Session, Timer } from "../../protocols/bgp/session.ts"
-import type { Family } from "../../protocols/ip.ts"
+import type { BgpNotification } from "../../protocols/bgp/notification.ts"
+import type { RejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
+import type { BgpFsmEvent, BgpSession, BgpTimerName } from "../../protocols/bgp/session.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { TcpTarget } from "../../supervision/environment.ts"
+import type { TcpConnectOptions } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { MessageCounters } from "./counters.ts"
+import type { SentAndReceivedCounters } from "./counters.ts"
 import type { RouteImportState } from "./import-state.ts"
 import type { InboundConnection } from "./incoming.ts"
-import type { PeerImports } from "./kernel-plan.ts"
+import type { ImportedPeerRoutes } from "./kernel-plan.ts"
 import type {
   DesiredPeer,
   LastNotification,
   BfdPathState,
   RouteGroup,
-  RoutesReport,
-  SessionReport,
+  AdvertisedRoutesReport,
+  BgpSessionReport,
 } from "./messages.ts"
 import type { CollidingSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
 import type { ConnectBackoff } from "./settings.ts"
 
-export interface PeerConfig {
+export interface BgpPeerActorConfig {
   readonly name: string
-  readonly parent: ActorRef<PeerEvent>
+  readonly parent: ActorRef<BgpPeerActorEvent>
   readonly retry: ConnectBackoff
   /** The time for which a drained node sends its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
 }
 
 /** Messages from a peer actor to its parent. */
-export type PeerEvent =
-  | { readonly kind: "session"; readonly report: SessionReport }
+export type BgpPeerActorEvent =
+  | { readonly kind: "session"; readonly report: BgpSessionReport }
   /** The reply to `close`, sent when all connections are closed. */
   | { readonly kind: "closed"; readonly name: string }
   /** All routes imported from the peer. `imports` is absent if there are none. */
-  | { readonly kind: "imports"; readonly name: string; readonly imports?: PeerImports }
+  | { readonly kind: "imports"; readonly name: string; readonly imports?: ImportedPeerRoutes }
 
-export type PeerCommand =
+export type BgpPeerActorCommand =
   /** Sets the settings and routes. After `close`, it starts the session again. */
   | { readonly kind: "desired"; readonly peer: DesiredPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
   | { readonly kind: "close-for-restart" }
   /** Advertises the routes with GRACEFUL_SHUTDOWN for `drainMs` (RFC 8326), then sends the NOTIFICATION. */
-  | { readonly kind: "close"; readonly notification: Notification; readonly drainMs: number }
+  | { readonly kind: "close"; readonly notification: BgpNotification; readonly drainMs: number }
   /** Tells the peer actor the current state of its BFD session. */
   | { readonly kind: "path"; readonly path: BfdPathState }
-  | { readonly kind: "routes"; readonly replyTo: ActorRef<RoutesReport> }
+  | { readonly kind: "routes"; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
 
-export type PeerMessage =
-  | PeerCommand
+export type BgpPeerActorMessage =
+  | BgpPeerActorCommand
   | CollidingSessionTimerMessage
   /** The peer has opened a connection to this node. */
   | { readonly kind: "incoming"; readonly incoming: InboundConnection }
   /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
-  | { readonly kind: "timer"; readonly timer: Timer }
-  | { readonly kind: "received"; readonly connection: number; readonly events: readonly Event[] }
+  | { readonly kind: "timer"; readonly timer: BgpTimerName }
+  | { readonly kind: "received"; readonly connection: number; readonly events: readonly BgpFsmEvent[] }
   | { readonly kind: "gone"; readonly connection: number }
   | { readonly kind: "drained"; readonly connection: number }
   /** Sends the next batch of UPDATEs. */
@@ -65,22 +65,22 @@ export type PeerMessage =
   /** Rechecks the next hops, because the addresses of the interface may have changed. */
   | { readonly kind: "next-hops" }
   /** Performs a route refresh that the rate limit delayed. */
-  | { readonly kind: "route-refresh"; readonly family: Family }
+  | { readonly kind: "route-refresh"; readonly family: IpFamily }
   /** The wait after advertising routes with GRACEFUL_SHUTDOWN is over, so the session can now be closed. */
-  | { readonly kind: "drained-out"; readonly notification: Notification }
+  | { readonly kind: "drained-out"; readonly notification: BgpNotification }
   | { readonly kind: "graceful-shutdown-over" }
   /** Sends the imported routes to the parent, because they have changed. */
   | { readonly kind: "publish-imports" }
   /** Asks the peer to resend its routes. Routes that were dropped at the prefix limit may fit now. */
   | { readonly kind: "request-refresh" }
 
-export interface PeerState {
-  readonly config: PeerConfig
+export interface BgpPeerActorState {
+  readonly config: BgpPeerActorConfig
   readonly desired?: DesiredPeer
-  readonly target?: TcpTarget
+  readonly target?: TcpConnectOptions
   readonly path?: BfdPathState
   /** The BGP state machine. Absent before the first `desired` message, or if the settings are invalid. */
-  readonly session?: Session
+  readonly session?: BgpSession
   /** The ID of the session's current connection, which is a key of the `open` map. */
   readonly connection?: number
   /** True if the peer opened the session's connection. */
@@ -93,7 +93,7 @@ export interface PeerState {
   readonly ribOut?: AdjRibOut
   readonly importing?: RouteImportState
   /** The number of received routes that were rejected, by reason, across all sessions with this peer. Mutated in place. */
-  readonly rejected: RejectionCounts
+  readonly rejected: RejectedRouteCounts
   /** Routes that are advertised with GRACEFUL_SHUTDOWN before they are withdrawn (RFC 8326 §4). */
   readonly gracefulShutdownRoutes?: readonly RouteGroup[]
   readonly isClosing: boolean
@@ -110,16 +110,16 @@ export interface PeerState {
   readonly cause?: string
   readonly updatesSent: number
   /** The numbers of sent and received messages. Mutated in place. */
-  readonly counters: MessageCounters
+  readonly counters: SentAndReceivedCounters
   readonly ups: number
   readonly downs: number
   /** The capabilities in the last sent and received OPEN messages, already formatted for the session's report. */
-  readonly opens: Pick<SessionReport, "offered" | "received">
+  readonly opens: Pick<BgpSessionReport, "offered" | "received">
   readonly lastNotification?: LastNotification
-  readonly reported?: SessionReport
+  readonly reported?: BgpSessionReport
 }
 
-export type PeerContext = Context<PeerMessage>
+export type BgpPeerActorContext = Context<BgpPeerActorMessage>
 
-export const getConnection = (state: PeerState): BgpConnection | undefined =>
+export const getCurrentBgpConnection = (state: BgpPeerActorState): BgpConnection | undefined =>
   state.connection === undefined ? undefined : state.open.get(state.connection)

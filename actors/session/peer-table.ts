@@ -1,6 +1,12 @@
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
-import type { DesiredPeer, PeerList, PeersUpdate, PrefixRoutes, RouteGroup } from "./messages.ts"
+import type {
+  DesiredPeer,
+  DesiredPeersWithoutRoutes,
+  DesiredPeersUpdate,
+  RoutesForPrefix,
+  RouteGroup,
+} from "./messages.ts"
 import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 
 /**
@@ -10,15 +16,15 @@ import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
-export class PeerTable {
-  readonly #replica = new DesiredStateReplica<PeerList, string, PrefixRoutes>()
+export class DesiredPeerTable {
+  readonly #replica = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
   #peers: readonly DesiredPeer[] = []
 
   /**
    * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if the update carries
    * only a version check, or if an earlier update was missed.
    */
-  apply({ update }: PeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
+  apply({ update }: DesiredPeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica
@@ -43,7 +49,7 @@ const defaultLocalPref = 100
 
 /** Sets FRR's default LOCAL_PREF on iBGP routes that have none. With an FRR backend, FRR does this itself. */
 function withDefaultLocalPref(
-  { session, frr }: PeerList[number],
+  { session, frr }: DesiredPeersWithoutRoutes[number],
   groups: readonly RouteGroup[],
 ): readonly RouteGroup[] {
   const isInternal = session.peerASN === "internal" || session.peerASN === session.myASN

@@ -1,22 +1,22 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCease, type Notification } from "../../protocols/bgp/notification.ts"
-import { emptyRejectionCounts } from "../../protocols/bgp/rib-in.ts"
-import { createSession } from "../../protocols/bgp/session.ts"
+import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
+import { createRejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
+import { createBgpSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { createMessageCounters } from "./counters.ts"
+import { createSentAndReceivedCounters } from "./counters.ts"
 import type { DesiredPeer } from "./messages.ts"
 import { selectCapabilities } from "./offer.ts"
 import { bfdChangeToBgpEvents } from "./path.ts"
-import { advertiseRoutes, recheckNextHops, handleRouteRefresh, flushUpdates } from "./peer-effects.ts"
+import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
-import type { PeerConfig, PeerContext, PeerMessage, PeerState } from "./peer-state.ts"
-import { buildSessionReport } from "./report.ts"
-import { buildRoutesReport } from "./routes-report.ts"
-import { tagGracefulShutdown, findDrainingRoutes } from "./routes.ts"
-import { resolveBgpSession, hasSameKeys, isSameRouter } from "./settings.ts"
-import { dispatchEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
+import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
+import { buildBgpSessionReport } from "./report.ts"
+import { buildAdvertisedRoutesReport } from "./routes-report.ts"
+import { tagGracefulShutdown, findGracefulShutdownRoutes } from "./routes.ts"
+import { resolveBgpSession, hasSameTcpAuthKeys, isSameRouter } from "./settings.ts"
+import { dispatchBgpSessionEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
 
 /*
  *           desired, close                       events of the session
@@ -25,7 +25,7 @@ import { dispatchEvent, dispatchCollidingSessionEvent, onInboundConnection } fro
  *           session, closed                      messages
  */
 
-export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
+export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerActorMessage> = {
   kind: "bgp-session",
   start: (config, context) => ({
     config,
@@ -34,11 +34,11 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
     isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
-    counters: createMessageCounters(),
+    counters: createSentAndReceivedCounters(),
     ups: 0,
     downs: 0,
     opens: {},
-    rejected: emptyRejectionCounts(),
+    rejected: createRejectedRouteCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
   /** Drops all connections without a NOTIFICATION. If the actor stops without a `close` command, it is about to be restarted. */
@@ -47,21 +47,25 @@ export const peerActor: Actor<PeerConfig, PeerState, PeerMessage> = {
   },
 }
 
-function handle(state: PeerState, message: PeerMessage, context: PeerContext): PeerState {
+function handle(
+  state: BgpPeerActorState,
+  message: BgpPeerActorMessage,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   switch (message.kind) {
     case "desired":
       return configure(state, message.peer, context)
     case "close":
       return close({ ...state, isClosing: true }, message.notification, message.drainMs, context)
     case "close-for-restart":
-      return notifyIfClosed(dispatchEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
+      return notifyIfClosed(dispatchBgpSessionEvent({ ...state, isClosing: true }, { kind: "stop" }, context), context)
     case "path":
-      return bfdChangeToBgpEvents(state.path, message.path, state.session).reduce<PeerState>(
-        (next, event) => dispatchEvent(next, event, context),
+      return bfdChangeToBgpEvents(state.path, message.path, state.session).reduce<BgpPeerActorState>(
+        (next, event) => dispatchBgpSessionEvent(next, event, context),
         { ...state, path: message.path },
       )
     case "routes":
-      context.send(message.replyTo, buildRoutesReport(state.desired, state.ribOut))
+      context.send(message.replyTo, buildAdvertisedRoutesReport(state.desired, state.ribOut))
       return state
     case "drained-out":
       return state.isClosing ? notifyIfClosed(stopSession(state, message.notification, context), context) : state
@@ -85,14 +89,14 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     case "second-timer":
       return dispatchCollidingSessionEvent(state, { kind: `${message.timer}-timer` }, context)
     case "timer":
-      return dispatchEvent(state, { kind: `${message.timer}-timer` }, context)
+      return dispatchBgpSessionEvent(state, { kind: `${message.timer}-timer` }, context)
     case "received":
       state.open.get(message.connection)?.acknowledge()
       return message.events.reduce(
         // If an event closes the connection, the remaining events of this batch are ignored.
         (next, event) =>
           next.connection === message.connection
-            ? dispatchEvent(next, event, context)
+            ? dispatchBgpSessionEvent(next, event, context)
             : next.second?.connection === message.connection
               ? dispatchCollidingSessionEvent(next, event, context)
               : next,
@@ -105,18 +109,18 @@ function handle(state: PeerState, message: PeerMessage, context: PeerContext): P
     }
     case "drained":
       if (state.ribOut === undefined || state.connection !== message.connection) return state
-      return flushUpdates({ ...state, ribOut: { ...state.ribOut, isBlocked: false } }, context)
+      return sendPendingBgpUpdates({ ...state, ribOut: { ...state.ribOut, isBlocked: false } }, context)
     case "pump":
-      return flushUpdates(state, context)
+      return sendPendingBgpUpdates(state, context)
   }
 }
 
-function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): PeerState {
+function configure(state: BgpPeerActorState, peer: DesiredPeer, context: BgpPeerActorContext): BgpPeerActorState {
   context.timers.cancel("drain")
   const before = state.isClosing ? undefined : state.desired
-  const isRekeyed = before !== undefined && !hasSameKeys(before.session, peer.session)
+  const isRekeyed = before !== undefined && !hasSameTcpAuthKeys(before.session, peer.session)
   const passwordChangedMs = isRekeyed ? context.environment.clock.wallMs() : state.passwordChangedMs
-  const next = omitUndefined<PeerState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
+  const next = omitUndefined<BgpPeerActorState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
   if (before !== undefined && isDeepStrictEqual(before.session, peer.session))
     return advertiseRoutes(withGracefulShutdown(next, before, context), context)
   const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
@@ -126,15 +130,15 @@ function configure(state: PeerState, peer: DesiredPeer, context: PeerContext): P
     ...stopped
   } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
-  const fresh: PeerState = {
+  const fresh: BgpPeerActorState = {
     ...stopped,
     session: {
-      ...createSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
+      ...createBgpSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
       wasEstablished: session?.wasEstablished ?? false,
     },
     target: plan.value.target,
   }
-  return dispatchEvent(fresh, { kind: "start" }, context)
+  return dispatchBgpSessionEvent(fresh, { kind: "start" }, context)
 }
 
 /**
@@ -150,12 +154,16 @@ const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: Desire
  * On a drained node, advertises removed routes with GRACEFUL_SHUTDOWN, and withdraws them `drainMs` later. Further changes of
  * the desired routes do not extend that time.
  */
-function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: PeerContext): PeerState {
+function withGracefulShutdown(
+  state: BgpPeerActorState,
+  before: DesiredPeer,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { gracefulShutdownRoutes: known, ...rest } = state
   const { desired, ribOut, config } = state
   const removed =
     desired?.isDrained === true && ribOut !== undefined && config.drainMs > 0
-      ? findDrainingRoutes([...before.routes, ...(known ?? [])], desired.routes)
+      ? findGracefulShutdownRoutes([...before.routes, ...(known ?? [])], desired.routes)
       : []
   if (removed.length === 0) {
     context.timers.cancel("graceful-shutdown")
@@ -169,7 +177,12 @@ function withGracefulShutdown(state: PeerState, before: DesiredPeer, context: Pe
  * Closes the session. The routes are first advertised with GRACEFUL_SHUTDOWN for `drainMs`, so that the peer can switch to
  * other routes (RFC 8326 §4).
  */
-function close(state: PeerState, notification: Notification, drainMs: number, context: PeerContext): PeerState {
+function close(
+  state: BgpPeerActorState,
+  notification: BgpNotification,
+  drainMs: number,
+  context: BgpPeerActorContext,
+): BgpPeerActorState {
   const { ribOut, desired } = state
   if (drainMs === 0 || desired === undefined || ribOut === undefined || ribOut.sent.size === 0) {
     return notifyIfClosed(stopSession(state, notification, context), context)
@@ -181,10 +194,13 @@ function close(state: PeerState, notification: Notification, drainMs: number, co
   )
 }
 
-const stopSession = (state: PeerState, notification: Notification, context: PeerContext): PeerState =>
-  dispatchEvent(state, { kind: "stop", notification }, context)
+const stopSession = (
+  state: BgpPeerActorState,
+  notification: BgpNotification,
+  context: BgpPeerActorContext,
+): BgpPeerActorState => dispatchBgpSessionEvent(state, { kind: "stop", notification }, context)
 
-function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
+function notifyIfClosed(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   if (state.isClosing && state.open.size === 0) {
     context.send(state.config.parent, { kind: "closed", name: state.config.name })
   }
@@ -192,10 +208,10 @@ function notifyIfClosed(state: PeerState, context: PeerContext): PeerState {
 }
 
 /** Sends the session's report to the parent if something in it has changed. */
-function report(state: PeerState, context: PeerContext): PeerState {
+function report(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { desired, reported, config } = state
   if (desired === undefined) return state
-  const next = buildSessionReport(state, desired)
+  const next = buildBgpSessionReport(state, desired)
   if (isDeepStrictEqual(next, reported)) return state
   context.send(config.parent, { kind: "session", report: next })
   return { ...state, reported: next }

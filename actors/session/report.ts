@@ -1,28 +1,28 @@
 import { describeNotification } from "../../protocols/bgp/notification.ts"
 import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
-import type { Open } from "../../protocols/bgp/open.ts"
-import { getKeepaliveSeconds, type Session } from "../../protocols/bgp/session.ts"
+import type { BgpOpenMessage } from "../../protocols/bgp/open.ts"
+import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
 import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { buildImportReport } from "./import-state.ts"
+import { buildRouteImportReport } from "./import-state.ts"
 import type { Endpoint } from "../../supervision/environment.ts"
 import type {
-  CapabilityReport,
+  BgpCapabilityReport,
   DesiredPeer,
   LastNotification,
-  NegotiatedReport,
-  SessionReport,
-  SessionSettings,
-  TransportReport,
+  NegotiatedParametersReport,
+  BgpSessionReport,
+  BgpPeerSettings,
+  BgpTransportReport,
 } from "./messages.ts"
-import { getConnection, type PeerState } from "./peer-state.ts"
+import { getCurrentBgpConnection, type BgpPeerActorState } from "./peer-state.ts"
 import { countPrefixes } from "./routes.ts"
 
 /** Builds the report for status output and metrics. It contains no password. */
-export function buildSessionReport(state: PeerState, desired: DesiredPeer): SessionReport {
+export function buildBgpSessionReport(state: BgpPeerActorState, desired: DesiredPeer): BgpSessionReport {
   const { config, ribOut, session, counters, listenError, lastError } = state
-  const connection = getConnection(state)
+  const connection = getCurrentBgpConnection(state)
   return omitUndefined({
     name: config.name,
     address: desired.session.address,
@@ -45,7 +45,7 @@ export function buildSessionReport(state: PeerState, desired: DesiredPeer): Sess
     ...state.opens,
     negotiated: buildNegotiatedReport(session),
     transport: buildTransportReport(desired.session, connection?.localEnd, connection?.remoteEnd),
-    imported: desired.session.import && buildImportReport(desired.session.import, state.importing, state.rejected),
+    imported: desired.session.import && buildRouteImportReport(desired.session.import, state.importing, state.rejected),
     lastNotification: state.lastNotification,
   })
 }
@@ -56,16 +56,16 @@ export function buildSessionReport(state: PeerState, desired: DesiredPeer): Sess
  */
 const maxCapabilities = 64
 
-export const listCapabilities = ({ capabilities }: Open): readonly CapabilityReport[] =>
+export const listCapabilities = ({ capabilities }: BgpOpenMessage): readonly BgpCapabilityReport[] =>
   capabilities
     .slice(0, maxCapabilities)
     .map((capability) => ({ code: getCapabilityCode(capability), text: describeCapability(capability) }))
 
 function buildTransportReport(
-  settings: SessionSettings,
+  settings: BgpPeerSettings,
   local: Endpoint | undefined,
   remote: Endpoint = settings,
-): TransportReport {
+): BgpTransportReport {
   const { password, authentication, ttlSecurityHops, interface: device, vrf } = settings
   return omitUndefined({
     local: local && { address: local.address, port: local.port },
@@ -77,7 +77,7 @@ function buildTransportReport(
   })
 }
 
-function buildNegotiatedReport(session: Session | undefined): NegotiatedReport | undefined {
+function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedParametersReport | undefined {
   if (session?.state !== "established" || session.negotiated === undefined) return undefined
   const { peerASN, peerIdentifier, holdSeconds, families, fourOctet, ...rest } = session.negotiated
   const { extendedMessage, extendedNextHop, routeRefresh, gracefulRestart } = rest

@@ -1,17 +1,25 @@
-import { buildRibView } from "../../protocols/bgp/rib-view.ts"
-import type { Family } from "../../protocols/ip.ts"
+import { groupSentAndPendingRoutes } from "../../protocols/bgp/rib-view.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
-import type { DesiredPeer, RoutesReport } from "./messages.ts"
+import type { DesiredPeer, AdvertisedRoutesReport } from "./messages.ts"
 import { listSessionFamilies } from "./offer.ts"
 
-export const noRoutes: RoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
+export const emptyRoutesReport: AdvertisedRoutesReport = {
+  kind: "routes-report",
+  nextHops: {},
+  groups: [],
+  refused: [],
+}
 
 /** Lists the sent, pending and refused routes of a peer. It is computed on request. */
-export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjRibOut | undefined): RoutesReport {
-  if (desired === undefined) return noRoutes
+export function buildAdvertisedRoutesReport(
+  desired: DesiredPeer | undefined,
+  ribOut: AdjRibOut | undefined,
+): AdvertisedRoutesReport {
+  if (desired === undefined) return emptyRoutesReport
   const families = listSessionFamilies(desired.session)
   const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
-  const getFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
+  const getFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
   const isSkipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(getFamily(prefix))
   const hops = Object.entries(ribOut?.context.nextHops ?? {})
   return {
@@ -19,7 +27,7 @@ export function buildRoutesReport(desired: DesiredPeer | undefined, ribOut: AdjR
     nextHops: Object.fromEntries(
       hops.flatMap(([family, hop]) => (hop.kind === "reachable" ? [[family, hop.nextHop] as const] : [])),
     ),
-    groups: buildRibView(desired.routes, ribOut?.sent ?? new Map(), isSkipped),
+    groups: groupSentAndPendingRoutes(desired.routes, ribOut?.sent ?? new Map(), isSkipped),
     refused: ribOut?.refused ?? [],
   }
 }

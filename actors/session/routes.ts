@@ -1,8 +1,8 @@
-import type { NegotiatedParameters } from "../../protocols/bgp/negotiation.ts"
-import { maxExtendedMessageLength, maxMessageLength } from "../../protocols/bgp/packet.ts"
+import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
+import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
 import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { RouteGroup, SessionSettings } from "./messages.ts"
+import type { RouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
 import { listSessionFamilies } from "./offer.ts"
 
@@ -13,14 +13,14 @@ interface Ends {
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
 export const buildRibOutContext = (
-  settings: SessionSettings,
+  settings: BgpPeerSettings,
   { local, interfaceAddresses }: Ends,
-  negotiated: NegotiatedParameters,
+  negotiated: NegotiatedBgpParameters,
 ): RibOutContext => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
-  limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxMessageLength,
+  limit: negotiated.extendedMessage ? maxExtendedMessageLength : maxBgpMessageLength,
   nextHops: selectNextHops({
     local,
     peer: settings.address,
@@ -41,7 +41,7 @@ export const tagGracefulShutdown = (group: RouteGroup): RouteGroup => ({
 })
 
 /** Returns the advertised routes that are no longer desired, marked with GRACEFUL_SHUTDOWN. */
-export function findDrainingRoutes(
+export function findGracefulShutdownRoutes(
   before: readonly RouteGroup[],
   wanted: readonly RouteGroup[],
 ): readonly RouteGroup[] {
@@ -53,7 +53,7 @@ export function findDrainingRoutes(
 }
 
 /** Counts the prefixes in `routes` whose address family is enabled for the peer. */
-export function countPrefixes(settings: SessionSettings, routes: readonly RouteGroup[]): number {
+export function countPrefixes(settings: BgpPeerSettings, routes: readonly RouteGroup[]): number {
   const families = listSessionFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util"
-import type { SessionConfig } from "../../protocols/bgp/session.ts"
+import type { BgpSessionConfig } from "../../protocols/bgp/session.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Network, TcpTarget } from "../../supervision/environment.ts"
-import type { SessionSettings } from "./messages.ts"
+import type { SocketApi, TcpConnectOptions } from "../../supervision/environment.ts"
+import type { BgpPeerSettings } from "./messages.ts"
 import { resolveTcpTarget } from "./transport.ts"
 
-export type ConnectBackoff = SessionConfig["retry"]
+export type ConnectBackoff = BgpSessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
 export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
@@ -15,15 +15,15 @@ export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 12
 const maxPassiveIdleMs = 8_000
 
 export interface ResolvedBgpSession {
-  readonly session: SessionConfig
-  readonly target: TcpTarget
+  readonly session: BgpSessionConfig
+  readonly target: TcpConnectOptions
 }
 
 /** Validates the settings, and converts them for the state machine and the socket. The error contains no secret. */
 export function resolveBgpSession(
-  settings: SessionSettings,
+  settings: BgpPeerSettings,
   retry: ConnectBackoff,
-  network: Network,
+  network: SocketApi,
 ): Result<ResolvedBgpSession, string> {
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
   const target = resolveTcpTarget(settings, network)
@@ -57,9 +57,9 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
-export const isSameRouter = (a: SessionSettings, b: SessionSettings): boolean =>
+export const isSameRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 
 /** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */
-export const hasSameKeys = (a: SessionSettings, b: SessionSettings): boolean =>
+export const hasSameTcpAuthKeys = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.password === b.password && isDeepStrictEqual(a.authentication, b.authentication)

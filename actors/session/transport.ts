@@ -1,8 +1,8 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getIpFamily, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Network, TcpTarget } from "../../supervision/environment.ts"
-import type { SessionSettings } from "./messages.ts"
+import type { SocketApi, TcpConnectOptions } from "../../supervision/environment.ts"
+import type { BgpPeerSettings } from "./messages.ts"
 
 /** Timeout of one connection attempt, as in MetalLB. */
 const connectTimeoutMs = 10_000
@@ -14,7 +14,7 @@ const maxTtl = 255
  * Validates the transport settings and returns the socket options. The error contains no secret. Without TTL security
  * (RFC 5082 §3), the system's TTL is used regardless of `ebgpMultiHop`, as in MetalLB's native mode.
  */
-export function resolveTcpTarget(settings: SessionSettings, network: Network): Result<TcpTarget, string> {
+export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi): Result<TcpConnectOptions, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
   const hasNoAddress = isUnnumbered(settings)
   const family = getCanonicalFamily(address)
@@ -75,7 +75,7 @@ export function resolveTcpTarget(settings: SessionSettings, network: Network): R
 }
 
 /** Returns true if the peer is configured by interface instead of address. */
-export const isUnnumbered = ({ address, interface: device }: SessionSettings): boolean =>
+export const isUnnumbered = ({ address, interface: device }: BgpPeerSettings): boolean =>
   device !== undefined && address === device
 
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */

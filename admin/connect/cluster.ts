@@ -1,14 +1,14 @@
 import { existsSync, readFileSync } from "node:fs"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  getApiSocketPath,
+  getLabApiSocketPath,
   isLabName,
   isLabRootTrusted,
   getLabDirectory,
   findLabByKubeconfig,
   listRunningLabs,
 } from "./local-labs.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { UserError } from "../../common/user-error.ts"
 
@@ -80,18 +80,21 @@ function readCurrentContext(file: string): string | undefined {
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`
-  return existsSync(getApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
+  return existsSync(getLabApiSocketPath({ directory })) ? { lab: name, kubeconfig } : { kubeconfig }
 }
 
 /**
  * Runs `use` with a client for the selected cluster.
  * @throws {UserError} if the kubeconfig or the credentials cannot be loaded.
  */
-export async function withCluster<T>(options: ClusterOptions, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+export async function withCluster<T>(
+  options: ClusterOptions,
+  use: (cluster: ApiServerClient) => Promise<T>,
+): Promise<T> {
   const { kubeconfig, context } = await selectCluster(options)
   // Imported lazily, since commands that read only files do not need it.
-  const { loadCluster } = await import("../../kubernetes/client/load.ts")
-  const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
+  const { loadApiServerClient } = await import("../../kubernetes/client/load.ts")
+  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig, context }))
   if (!cluster.ok) throw new UserError(cluster.error)
   try {
     return await use(cluster.value)

@@ -1,13 +1,13 @@
 import fs from "node:fs"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { podCollection } from "../../kubernetes/client/collections.ts"
 import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
-import { getDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
+import { getLabDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DebugEndpoint, TokenSource } from "./debug-client.ts"
+import type { DebugEndpoint, DebugTokenSource } from "./debug-client.ts"
 import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
@@ -21,7 +21,7 @@ export interface Daemon {
 }
 
 /** The flags that select daemons. */
-export interface DaemonOptions extends ClusterOptions {
+export interface DaemonSelectionOptions extends ClusterOptions {
   readonly troupeNamespace?: string
   /** Selects only the speaker on this node. */
   readonly node?: string
@@ -42,7 +42,10 @@ export interface FoundDaemons {
  * cluster, selects the local speaker.
  * @throws {UserError} if none is found.
  */
-export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundDaemons) => Promise<T>): Promise<T> {
+export async function withSelectedDaemons<T>(
+  options: DaemonSelectionOptions,
+  use: (found: FoundDaemons) => Promise<T>,
+): Promise<T> {
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
     if (node !== undefined) throw new UserError("--node cannot be combined with --socket or --address.")
@@ -66,14 +69,14 @@ export async function withDaemons<T>(options: DaemonOptions, use: (found: FoundD
  * Returns true if the command should use the speaker on this machine: no cluster or lab is selected, and either there is no
  * default kubeconfig or the command runs in a Pod.
  */
-function isLocalSpeaker({ kubeconfig, context, lab }: DaemonOptions, selection: ClusterSelection): boolean {
+function isLocalSpeaker({ kubeconfig, context, lab }: DaemonSelectionOptions, selection: ClusterSelection): boolean {
   const defaultFiles = findDefaultKubeconfig()
   const isNamed = [kubeconfig, context, lab, selection.kubeconfig, selection.lab].some((option) => option !== undefined)
   return !isNamed && (defaultFiles === undefined || defaultFiles === "pod")
 }
 
 /** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
-export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean> =>
+export const selectsAllDaemons = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectCluster(options))
 
@@ -82,17 +85,17 @@ export const selectsAllDaemons = async (options: DaemonOptions): Promise<boolean
  * @throws {UserError} if no Pod is found.
  */
 export const findDaemons = async (
-  cluster: Cluster,
+  cluster: ApiServerClient,
   selection: ClusterSelection,
-  options: DaemonOptions,
+  options: DaemonSelectionOptions,
 ): Promise<FoundDaemons> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
     : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
 
 async function listClusterDaemons(
-  cluster: Cluster,
-  { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonOptions,
+  cluster: ApiServerClient,
+  { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonSelectionOptions,
 ): Promise<FoundDaemons> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
   const listed = await listCollection(cluster, podCollection(namespace, ""))
@@ -126,12 +129,12 @@ async function listClusterDaemons(
   }
 }
 
-const readTokenFromEnvironment: TokenSource = async () => process.env["TROUPE_TOKEN"]
+const readTokenFromEnvironment: DebugTokenSource = async () => process.env["TROUPE_TOKEN"]
 
 const tokenReuseMs = 60_000
 
 /** Requests a token on first use, and shares it among all speakers for a minute. */
-function createDebugTokenSource(cluster: Cluster, namespace: string): TokenSource {
+function createDebugTokenSource(cluster: ApiServerClient, namespace: string): DebugTokenSource {
   let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
   return async () => {
     if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
@@ -176,7 +179,7 @@ function listLabDaemons(lab: string): readonly Daemon[] {
     .map((name) => ({
       name,
       component: name === "controller" ? "controller" : "speaker",
-      at: getDebugSocketPath({ directory: getLabDirectory(lab) }, name),
+      at: getLabDebugSocketPath({ directory: getLabDirectory(lab) }, name),
     }))
 }
 

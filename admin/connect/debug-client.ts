@@ -1,15 +1,15 @@
 import http from "node:http"
 import type { Duplex } from "node:stream"
 import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
-import type { ServiceStatus, SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
+import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
 import type { FetchedHistory } from "../../actors/history/merge.ts"
-import type { History } from "../../actors/history/messages.ts"
-import type { RoutesReport } from "../../actors/session/messages.ts"
+import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
-import type { SystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
+import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
+import type { ActorSystemCounters, ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 
@@ -19,17 +19,17 @@ import { describeSystemError } from "../../common/output.ts"
  */
 export type DebugEndpoint =
   | string
-  | { readonly host: string; readonly port: number; readonly token?: TokenSource }
-  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: TokenSource }
+  | { readonly host: string; readonly port: number; readonly token?: DebugTokenSource }
+  | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: DebugTokenSource }
 
 /** Returns the bearer token for capture and probes, if there is one. Rejects with a UserError if the user lacks the right. */
-export type TokenSource = () => Promise<string | undefined>
+export type DebugTokenSource = () => Promise<string | undefined>
 
 /** The response of `GET /debug/actors`. */
 export interface ActorsResponse {
   /** Troupe's version. */
   readonly version?: string
-  readonly counters: SystemCounters
+  readonly counters: ActorSystemCounters
   readonly tree: ActorTreeNode
 }
 
@@ -42,9 +42,9 @@ export const fetchActorTree = (at: DebugEndpoint): Promise<ActorsResponse> => re
  */
 export async function fetchSpeakerStatus(
   at: DebugEndpoint,
-  query: StatusQuery = { services: "none" },
+  query: SpeakerStatusQuery = { services: "none" },
 ): Promise<SpeakerStatus | null> {
-  const services: ServiceStatus[] = []
+  const services: ServiceAnnouncementStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   for (;;) {
     const page = await requestJson<SpeakerStatus | null>(at, "GET", `/debug/status?${parameters.toString()}`)
@@ -56,7 +56,7 @@ export async function fetchSpeakerStatus(
 }
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
-export const fetchBgpRoutes = (at: DebugEndpoint, peer: string): Promise<RoutesReport | null> =>
+export const fetchBgpRoutes = (at: DebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
   requestJson(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /** Asks the controller whether `node` and the unreachable nodes count as dead. Returns null if the controller timed out. */
@@ -88,13 +88,13 @@ export async function requestDrain(
  * Requests probes of a Service from a speaker, and returns their results.
  * @throws {UserError} if the speaker refuses or does not respond.
  */
-export async function requestProbe(
+export async function requestServiceProbes(
   at: DebugEndpoint,
   service: string,
   probeNames: readonly ProbeName[],
-  targets: ProbeTargets = {},
+  targets: ProbeRequestOptions = {},
   signal?: AbortSignal,
-): Promise<Observations> {
+): Promise<NodeProbeResults> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
   return requestJson(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
@@ -104,7 +104,7 @@ export async function requestProbe(
 const probeTimeoutMs = 30_000
 
 /** Returns the frames captured since the last request with the same `id`. */
-export async function fetchCapture(at: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
+export async function fetchCapturedFrames(at: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
   return requestJson(at, "POST", `/debug/capture?${query.toString()}`)
 }
@@ -127,7 +127,7 @@ export interface HistoryFetchOptions {
 export async function fetchHistory(
   at: DebugEndpoint,
   { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
-): Promise<FetchedHistory & { readonly history: History }> {
+): Promise<FetchedHistory & { readonly history: DebugHistoryResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesFacts) query.set("facts", "true")
@@ -137,7 +137,7 @@ export async function fetchHistory(
   const requestedAtMs = Date.now()
   const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
   const body = await sendRequest(at, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
-  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as History }
+  return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as DebugHistoryResponse }
 }
 
 const defaultTimeoutMs = 5_000

@@ -5,11 +5,11 @@ import path from "node:path"
 /** Returns true if the name is safe in paths and in names of network namespaces. */
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
-/** The environment variable that overrides `getLabRoot`. */
+/** The environment variable that overrides `getLabRootDirectory`. */
 export const labRootVariable = "TROUPE_LAB_ROOT"
 
 /** Returns the parent of this user's lab directories: /run if it is writable, otherwise a temporary directory. */
-export function getLabRoot(): string {
+export function getLabRootDirectory(): string {
   const configured = process.env[labRootVariable]
   if (configured) return configured
   try {
@@ -20,12 +20,13 @@ export function getLabRoot(): string {
   }
 }
 
-/** Returns false if `getLabRoot` is missing or belongs to another user, who could plant a kubeconfig there. */
+/** Returns false if `getLabRootDirectory` is missing or belongs to another user, who could plant a kubeconfig there. */
 export const isLabRootTrusted = (): boolean =>
-  getLabRoot() === "/run" || fs.lstatSync(getLabRoot(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
+  getLabRootDirectory() === "/run" ||
+  fs.lstatSync(getLabRootDirectory(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
 
 /** Returns the directory with a lab's kubeconfig, sockets and logs. */
-export const getLabDirectory = (name: string): string => `${getLabRoot()}/troupe-${name}`
+export const getLabDirectory = (name: string): string => `${getLabRootDirectory()}/troupe-${name}`
 
 /** Returns the name of the lab that owns this kubeconfig, if any. */
 export const findLabByKubeconfig = (file: string): string | undefined => {
@@ -34,10 +35,10 @@ export const findLabByKubeconfig = (file: string): string | undefined => {
 }
 
 /** Returns the path of a daemon's debug socket. */
-export const getDebugSocketPath = (lab: { readonly directory: string }, process: string): string =>
+export const getLabDebugSocketPath = (lab: { readonly directory: string }, process: string): string =>
   `${lab.directory}/${process}.debug.sock`
 /** Returns the path of the Unix socket of a lab's API server. */
-export const getApiSocketPath = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
+export const getLabApiSocketPath = (lab: { readonly directory: string }): string => `${lab.directory}/api.sock`
 
 /** Returns the process ID of a running lab, or undefined. */
 export function readLabProcessId(name: string): number | undefined {
@@ -66,7 +67,7 @@ export function readProcessStartTicks(pid: number): number {
 
 /** Lists the names of the labs that run on this machine. */
 export function listRunningLabs(): string[] {
-  return (isLabRootTrusted() ? fs.readdirSync(getLabRoot()) : [])
+  return (isLabRootTrusted() ? fs.readdirSync(getLabRootDirectory()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])
     .filter((name) => readLabProcessId(name) !== undefined)
 }

@@ -1,5 +1,5 @@
 /** Reads a stream, and returns its last `limitBytes` as text with the number of bytes left out. */
-export async function readTail(
+export async function readStreamTail(
   stream: AsyncIterable<Uint8Array>,
   limitBytes: number,
 ): Promise<{ readonly text: string; readonly omittedBytes: number }> {
@@ -25,5 +25,5 @@ export async function readTail(
 }
 
 /** Returns the text, preceded by a note if bytes were left out. */
-export const withTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readTail>>): string =>
+export const withTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
   omittedBytes === 0 ? text : `[${omittedBytes} bytes before this are left out]\n${text}`

@@ -1,4 +1,4 @@
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
   isObject,
   type JsonObject,
@@ -8,7 +8,7 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { readTail, withTruncationNote } from "./log-text.ts"
+import { readStreamTail, withTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */
 export interface DaemonPod {
@@ -62,7 +62,7 @@ export function selectDaemonPods(pods: readonly JsonObject[]): readonly DaemonPo
 }
 
 /** Returns the value of a command-line flag of a container, or undefined if it is not set. */
-export function readPodFlag(container: JsonObject, flag: string): string | undefined {
+export function readContainerFlag(container: JsonObject, flag: string): string | undefined {
   const words = [...asStringArray(container["command"]), ...asStringArray(container["args"])]
   for (const [i, word] of words.entries()) {
     const parts = /^--?([^=]+)(?:=(.*))?$/s.exec(word)
@@ -72,24 +72,24 @@ export function readPodFlag(container: JsonObject, flag: string): string | undef
 }
 
 function readHealthPort(container: JsonObject): number {
-  const port = Number(readPodFlag(container, "health-probe-port") ?? "17472")
+  const port = Number(readContainerFlag(container, "health-probe-port") ?? "17472")
   return Number.isInteger(port) && port > 0 && port < 65_536 ? port : 17472
 }
 
 /** Selects the part of a log to read. `limitBytes` keeps the newest part. */
-export interface LogOptions {
+export interface ContainerLogOptions {
   readonly namespace: string
   readonly sinceSeconds: number | undefined
   readonly limitBytes: number
 }
 
 /** Reads a container's log through the API server. Returns errors as `failure`. */
-export async function readLog(
-  cluster: Pick<Cluster, "open">,
+export async function readContainerLog(
+  cluster: Pick<ApiServerClient, "open">,
   pod: string,
   container: string,
   isPrevious: boolean,
-  { namespace, sinceSeconds, limitBytes }: LogOptions,
+  { namespace, sinceSeconds, limitBytes }: ContainerLogOptions,
 ): Promise<{ readonly text: string } | { readonly failure: string }> {
   const opened = await cluster.open({
     verb: "get",
@@ -100,7 +100,7 @@ export async function readLog(
   })
   if (!opened.ok) return { failure: opened.error.message }
   try {
-    return { text: withTruncationNote(await readTail(opened.value, limitBytes)) }
+    return { text: withTruncationNote(await readStreamTail(opened.value, limitBytes)) }
   } catch {
     return { failure: "the log stream was interrupted" }
   }

@@ -1,7 +1,7 @@
 import type { KubeObject } from "../../api-server/index.ts"
 import { parseLabelSelector } from "../../api-server/selectors.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -9,7 +9,7 @@ import { listCollectionOrThrow } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
 /** The flags -n, -A and -l, with the same meaning as in kubectl. */
-export interface ServiceScope {
+export interface ServiceFilterOptions {
   readonly namespace?: string
   readonly allNamespaces?: boolean
   readonly selector?: string
@@ -32,7 +32,10 @@ export const getIngressAddresses = (service: JsonObject | undefined): readonly s
  *
  * @throws {UsageError} if the selector is malformed.
  */
-export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (object: JsonObject) => boolean {
+export function createServiceFilter({
+  namespace,
+  selector = "",
+}: ServiceFilterOptions): (object: JsonObject) => boolean {
   try {
     const hasLabels = parseLabelSelector(selector)
     return (object) =>
@@ -52,10 +55,10 @@ export function createScopeFilter({ namespace, selector = "" }: ServiceScope): (
 export function selectServices(
   objects: Iterable<JsonObject>,
   name: string | undefined,
-  scope: ServiceScope,
+  scope: ServiceFilterOptions,
   defaultNamespace: string,
 ): readonly JsonObject[] {
-  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createScopeFilter(scope))
+  const inScope = [...objects].filter(({ kind }) => kind === "Service").filter(createServiceFilter(scope))
   if (name === undefined) return inScope.filter((service) => getObjectAt(service, "spec")["type"] === "LoadBalancer")
   const ip = parseIp(name)
   const key = resolveServiceKey(name, scope, defaultNamespace)
@@ -79,9 +82,9 @@ export function selectServices(
  * @throws {UserError} if the list fails, or `name` matches no Service.
  */
 export async function fetchServices(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   name: string | undefined,
-  scope: ServiceScope,
+  scope: ServiceFilterOptions,
 ): Promise<readonly JsonObject[]> {
   const defaultNamespace = cluster.namespace ?? "default"
   const namespace =
@@ -96,7 +99,7 @@ export async function fetchServices(
 /** Returns the `namespace/name` of a named Service, or undefined if the name can match more than one. */
 function resolveServiceKey(
   name: string,
-  { namespace, allNamespaces }: ServiceScope,
+  { namespace, allNamespaces }: ServiceFilterOptions,
   defaultNamespace: string,
 ): string | undefined {
   if (parseIp(name) !== undefined || (allNamespaces === true && !name.includes("/"))) return undefined

@@ -12,7 +12,7 @@ export const resourceTypeNames = {
 export type ResourceType = keyof typeof resourceTypeNames
 
 /** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
-export interface CommandTarget {
+export interface ResourceArgument {
   readonly type?: ResourceType
   /** The resource's NAME, NAMESPACE/NAME or IP address. */
   readonly name?: string
@@ -29,19 +29,19 @@ export const parseResourceType = (word: string): ResourceType | undefined =>
  *
  * @throws {UsageError} if the type is not one of `allowed`, or there is more than one name.
  */
-export function parseCommandTarget(words: readonly string[], allowed: readonly ResourceType[]): CommandTarget {
+export function parseResourceArgument(words: readonly string[], allowed: readonly ResourceType[]): ResourceArgument {
   const [first, second] = words
   if (first === undefined) return {}
   if (words.length > 2) throw new UsageError(`Expected one name, but got "${words.join(" ")}".`)
   const [prefix = "", ...rest] = second === undefined ? first.split("/") : [first, second]
   const type = parseResourceType(prefix)
   if (type === undefined && second === undefined) return { name: first }
-  if (type === undefined || !allowed.includes(type)) throw createUnknownTypeError(prefix, allowed)
+  if (type === undefined || !allowed.includes(type)) throw createUnknownResourceTypeError(prefix, allowed)
   return rest.length === 0 ? { type } : { type, name: rest.join("/") }
 }
 
 /** Returns the error for a resource type that a command does not take. */
-export const createUnknownTypeError = (word: string, allowed: readonly ResourceType[]): UsageError =>
+export const createUnknownResourceTypeError = (word: string, allowed: readonly ResourceType[]): UsageError =>
   new UsageError(
     `Unknown resource type "${word}". Available: ${allowed.map((type) => resourceTypeNames[type][0]).join(", ")}.`,
   )

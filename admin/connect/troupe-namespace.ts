@@ -1,5 +1,5 @@
 import { UserError } from "../../common/user-error.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { daemonSetCollection, podCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { listCollection } from "../manifests/cluster.ts"
@@ -36,10 +36,10 @@ export async function findTroupeNamespace(
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
 }
 
-async function listSpeakerNamespaces(cluster: Cluster): Promise<readonly string[]> {
+async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly string[]> {
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
-  const limited: Pick<Cluster, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
+  const limited: Pick<ApiServerClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
   let listed = await listCollection(limited, daemonSetCollection)
   // A user without cluster-wide rights may still read the namespace of the context.
   if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))

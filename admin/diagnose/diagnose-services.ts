@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { combineAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
+import { combineDiagnosisAttempts, isDiagnosisConclusive } from "../../diagnosis/attempts.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
@@ -9,8 +9,8 @@ import { parseIp } from "../../protocols/ip.ts"
 import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
-import { buildDiagnosisIndex } from "./diagnosis-index.ts"
-import { SpeakerProber } from "./prober.ts"
+import { buildDiagnosisInputIndex } from "./diagnosis-index.ts"
+import { ServiceProbeRunner } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
 export interface DiagnoseRequest extends ClusterOptions {
@@ -53,12 +53,12 @@ export async function diagnoseServices(
     let pending: Set<ServiceKey> | undefined
     do {
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
-      const index = buildDiagnosisIndex(gathered)
+      const index = buildDiagnosisInputIndex(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
         throw new UserError(`there is no namespace ${namespace}`)
       const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
-      const prober = new SpeakerProber(gathered.speakers, signal)
+      const prober = new ServiceProbeRunner(gathered.speakers, signal)
       for (const key of keys) attempts.set(key, attempts.get(key) ?? [])
       const tests = [...keys].map(async (key) => {
         const input = index.getInput(key)
@@ -77,13 +77,13 @@ export async function diagnoseServices(
       })
       await Promise.all(tests)
     } while (pending.size > 0 && !signal.aborted)
-    return [...attempts.values()].map((all) => all.reduce(combineAttempts))
+    return [...attempts.values()].map((all) => all.reduce(combineDiagnosisAttempts))
   })
 }
 
 async function probeAndDiagnose(
   input: DiagnosisInput,
-  prober: SpeakerProber,
+  prober: ServiceProbeRunner,
   previous: Diagnosis | undefined,
 ): Promise<Diagnosis> {
   const fromState = diagnose(input)

@@ -2,7 +2,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeSession } from "../../diagnosis/input.ts"
+import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeBgpSession } from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -17,21 +17,25 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
-import { type ObjectSet } from "../manifests/objects.ts"
-import { type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
+import { type KubernetesObjectMap } from "../manifests/objects.ts"
+import { type ReportedBgpSession, readSpeakerReportedStatus } from "../manifests/reported-status.ts"
 import { AllocationSimulator } from "../planning/allocation.ts"
-import { predictAnnouncements, compileActiveConfiguration, type SpeakerContext } from "../planning/announcements.ts"
-import { collectLiveState } from "../planning/live-state.ts"
-import type { History } from "../../actors/history/messages.ts"
+import {
+  predictAnnouncements,
+  compileActiveConfiguration,
+  type AnnouncementPredictionContext,
+} from "../planning/announcements.ts"
+import { buildLiveSpeakerState } from "../planning/live-state.ts"
+import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
-import { listLostMembers } from "../status/checks.ts"
-import { findGossipPartitions, withObservedLeader } from "./speaker-views.ts"
-import { findDisruptions } from "./disruptions.ts"
+import { listSuspectOrDeadMembers } from "../status/checks.ts"
+import { findGossipPartitions, withObservedLayer2Leader } from "./speaker-views.ts"
+import { indexHistoryDisruptions } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
-export interface ClusterState {
-  readonly objects: ObjectSet
+export interface ObservedClusterState {
+  readonly objects: KubernetesObjectMap
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
@@ -40,7 +44,7 @@ export interface ClusterState {
   readonly statuses: readonly SpeakerStatus[]
   /** The error of each speaker that did not respond, by node. */
   readonly silent: ReadonlyMap<string, string>
-  readonly histories?: readonly Pick<History, "name" | "nowMs" | "entries">[]
+  readonly histories?: readonly Pick<DebugHistoryResponse, "name" | "nowMs" | "entries">[]
   readonly missingHistories?: readonly string[]
   readonly misplaced?: DiagnosisInput["misplaced"]
   readonly nowMs: number
@@ -48,7 +52,7 @@ export interface ClusterState {
 }
 
 /** Provides the input of `diagnose` for each Service, from one snapshot of the cluster. */
-export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
+export interface DiagnosisInputIndex extends Pick<DiagnosisInput, "configurationErrors" | "gossipPartitions"> {
   readonly hasNamespace: (name: string) => boolean
   /** The keys of all LoadBalancer Services, sorted. */
   readonly services: readonly ServiceKey[]
@@ -57,16 +61,16 @@ export interface DiagnosisIndex extends Pick<DiagnosisInput, "configurationError
 }
 
 /** Prepares the diagnosis of any Service of the cluster. Shared facts are computed once. */
-export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
+export function buildDiagnosisInputIndex(gathered: ObservedClusterState): DiagnosisInputIndex {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = buildClusterFacts(objects, installNamespace)
   const allocation = new AllocationSimulator({ loadBalancerClass, namespace: installNamespace, objects })
   const poolErrors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileActiveConfiguration(facts, installNamespace)
-  const live = collectLiveState(statuses)
-  const { sessions } = readReportedStatus(objects.values())
+  const live = buildLiveSpeakerState(statuses)
+  const { sessions } = readSpeakerReportedStatus(objects.values())
   const speakers = filterReadySpeakers(facts.speakers, objects)
-  const disruptions = findDisruptions(gathered.histories ?? [])
+  const disruptions = indexHistoryDisruptions(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
@@ -84,7 +88,7 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
     configurationErrors: rejected.length > 0 ? rejected : errors,
     speakers: [...statuses.map(({ node }) => node), ...silent.keys()].sort(),
     silentSpeakers: silent,
-    lostMembers: new Map(statuses.map((status) => [status.node, listLostMembers(status)])),
+    lostMembers: new Map(statuses.map((status) => [status.node, listSuspectOrDeadMembers(status)])),
     gossipPartitions: findGossipPartitions(statuses),
   }
 
@@ -112,10 +116,15 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
       const service = facts.services.get(key)
       if (service === undefined) return undefined
       const endpoints = facts.endpoints.get(key)
-      const speakerContext = omitUndefined<SpeakerContext>({ nodes: facts.nodes, speakers, loadBalancerClass, live })
+      const speakerContext = omitUndefined<AnnouncementPredictionContext>({
+        nodes: facts.nodes,
+        speakers,
+        loadBalancerClass,
+        live,
+      })
       const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = withObservedLeader(elected, service, pool, statuses)
+      const announcement = withObservedLayer2Leader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
@@ -149,7 +158,10 @@ export function buildDiagnosisIndex(gathered: ClusterState): DiagnosisIndex {
 }
 
 /** Removes the nodes without a ready speaker Pod. During a rollout, a node can have both an old and a new Pod. */
-function filterReadySpeakers(speakers: ClusterFacts["speakers"], objects: ObjectSet): ClusterFacts["speakers"] {
+function filterReadySpeakers(
+  speakers: ClusterFacts["speakers"],
+  objects: KubernetesObjectMap,
+): ClusterFacts["speakers"] {
   if (speakers === "off") return speakers
   const ready = new Set(
     [...objects.values()].flatMap((object) => {
@@ -169,10 +181,10 @@ function filterReadySpeakers(speakers: ClusterFacts["speakers"], objects: Object
 function listSessions(
   { bgp }: ServiceAnnouncers,
   statuses: readonly SpeakerStatus[],
-  written: readonly ReportedSession[],
-): readonly NodeSession[] {
+  written: readonly ReportedBgpSession[],
+): readonly NodeBgpSession[] {
   const pairs = new Set(bgp.flatMap(({ node, peers }) => peers.map((peer) => `${node}\n${peer}`)))
-  return [...pairs].flatMap((pair): readonly NodeSession[] => {
+  return [...pairs].flatMap((pair): readonly NodeBgpSession[] => {
     const [node = "", peer = ""] = pair.split("\n")
     const session = statuses.find((status) => status.node === node)?.sessions.find(({ name }) => name === peer)
     if (session !== undefined) {

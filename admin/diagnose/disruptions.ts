@@ -1,15 +1,15 @@
 import type { HistoryEntry } from "../../actors/history/entry.ts"
-import type { History } from "../../actors/history/messages.ts"
-import type { Disruption } from "../../diagnosis/input.ts"
+import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
+import type { ServiceDisruption } from "../../diagnosis/input.ts"
 
 /**
  * Finds past disruptions in the daemons' histories. The result is keyed by `namespace/name` for a Service, by IP address, or by
  * `NODE PEER` for a BGP session.
  */
-export function findDisruptions(
-  histories: readonly Pick<History, "name" | "nowMs" | "entries">[],
-): ReadonlyMap<string, readonly Disruption[]> {
-  const index = new Map<string, Disruption[]>()
+export function indexHistoryDisruptions(
+  histories: readonly Pick<DebugHistoryResponse, "name" | "nowMs" | "entries">[],
+): ReadonlyMap<string, readonly ServiceDisruption[]> {
+  const index = new Map<string, ServiceDisruption[]>()
   for (const { name, nowMs, entries } of histories)
     for (const entry of entries)
       for (const [key, disruption] of classify(entry, name)) {
@@ -19,7 +19,7 @@ export function findDisruptions(
   return index
 }
 
-function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<Disruption, "agoMs">])[] {
+function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<ServiceDisruption, "agoMs">])[] {
   const reason = entry.reasons ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]

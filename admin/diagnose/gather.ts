@@ -2,19 +2,19 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { flappingWindowMs } from "../../diagnosis/flapping.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
 import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
-import { fetchHistories } from "../history.ts"
+import { fetchDaemonHistories } from "../history.ts"
 import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
-import { getObjectId, createObjectSet } from "../manifests/objects.ts"
+import { getObjectId, createKubernetesObjectMap } from "../manifests/objects.ts"
 import { listStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
-import type { ClusterState } from "./diagnosis-index.ts"
+import type { ObservedClusterState } from "./diagnosis-index.ts"
 
 /**
  * The maximum number of speakers that are asked for their decisions on all Services. For the other speakers, the decisions are
@@ -33,7 +33,7 @@ export interface GatherClusterOptions {
 }
 
 /** The state of a cluster, with the speakers that can run probes and the sources that could not be read. */
-export interface GatheredClusterState extends ClusterState {
+export interface GatheredClusterState extends ObservedClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
@@ -48,7 +48,7 @@ export interface GatheredClusterState extends ClusterState {
  * @throws {UserError} if essential objects cannot be listed.
  */
 export async function gatherClusterState(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   selection: ClusterSelection,
   { installNamespace, lbClass, client, service }: GatherClusterOptions,
 ): Promise<GatheredClusterState> {
@@ -62,7 +62,7 @@ export async function gatherClusterState(
     readSpeakerStatuses(speakers, (daemon) =>
       service === undefined ? { services: speakers.indexOf(daemon) < maxFullStatuses ? "all" : "none" } : { service },
     ),
-    fetchHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
+    fetchDaemonHistories(found.daemons, { subjects: [], sinceMs: Date.now() - flappingWindowMs }),
   ])
   const hasControllerPod =
     found.lab === undefined &&
@@ -72,7 +72,7 @@ export async function gatherClusterState(
   const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
   const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
-    objects: createObjectSet(listed.objects, installNamespace),
+    objects: createKubernetesObjectMap(listed.objects, installNamespace),
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(listed.objects, installNamespace),
     controller: hasController ? "runs" : hasControllerPod || !canListPods ? "not-known" : "does-not-run",
@@ -108,7 +108,7 @@ function toMissingDaemons(thrown: unknown): FoundDaemons {
 }
 
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
-async function listMisplacedResources(cluster: Cluster, installNamespace: string) {
+async function listMisplacedResources(cluster: ApiServerClient, installNamespace: string) {
   const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
     listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${installNamespace}/`, "/") }),
   )

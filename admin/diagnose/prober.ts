@@ -1,12 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DiagnosisInput, NetworkEvidence } from "../../diagnosis/input.ts"
-import type { Observations, ProbeTargets, ProbeName } from "../../diagnosis/observations.ts"
+import type { DiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
+import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
 import { planProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
-import { requestProbe } from "../connect/debug-client.ts"
+import { requestServiceProbes } from "../connect/debug-client.ts"
 
 /** Minimum time between a node's ARP or NDP packets. It also keeps probes below the speaker's 10 requests a second. */
 const packetIntervalMs = 150
@@ -17,7 +17,7 @@ const maxBusyRetries = 5
 const timedOut = "--timeout was reached"
 
 /** Asks the speakers to run the network probes for Services, and paces the requests to stay within the speakers' rate limits. */
-export class SpeakerProber {
+export class ServiceProbeRunner {
   readonly #speakers: readonly Daemon[]
   readonly #signal: AbortSignal
   readonly #freeAtMs = new Map<string, number>()
@@ -33,7 +33,7 @@ export class SpeakerProber {
    * Runs the network probes for one Service, after waiting until the nodes involved have capacity. If `shouldCountRequests` is
    * set, also counts the requests that reached the announcing node.
    */
-  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkEvidence> {
+  async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
     const finished = Promise.withResolvers<void>()
     this.#queue = this.#queue.then(() => this.#admit(input, finished.promise))
     await this.#queue
@@ -65,10 +65,10 @@ export class SpeakerProber {
     return setTimeout(ms, undefined, { signal: this.#signal }).catch(() => undefined)
   }
 
-  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly Observations[]> {
+  async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly NodeProbeResults[]> {
     const { probeNames, leader, nextHops } = planProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
-    const getTargets = (node: string): ProbeTargets =>
+    const getTargets = (node: string): ProbeRequestOptions =>
       omitUndefined({
         leader,
         interfaces: interfaces === "all" ? undefined : interfaces,
@@ -86,10 +86,10 @@ export class SpeakerProber {
     input: DiagnosisInput,
     node: string,
     probeNames: readonly ProbeName[],
-    targets: ProbeTargets,
-  ): Promise<Observations> {
+    targets: ProbeRequestOptions,
+  ): Promise<NodeProbeResults> {
     const service = input.service.key
-    const buildFailure = (message: string): Observations => {
+    const buildFailure = (message: string): NodeProbeResults => {
       const answers = Object.fromEntries(probeNames.map((name) => [name, { error: { reason: "failed", message } }]))
       return { service, node, atMs: Date.now(), durationMs: 0, answers }
     }
@@ -97,7 +97,7 @@ export class SpeakerProber {
     if (speaker === undefined || input.silentSpeakers.has(node)) return buildFailure("the speaker does not respond")
     for (let retries = 0; ; retries++) {
       try {
-        return await requestProbe(speaker.at, service, probeNames, targets, this.#signal)
+        return await requestServiceProbes(speaker.at, service, probeNames, targets, this.#signal)
       } catch (thrown) {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)
@@ -114,7 +114,7 @@ export class SpeakerProber {
  * Returns how many requests the announcing node received between two readings of its counters. Returns an empty list if a
  * reading is missing.
  */
-function subtractCounters(before: Observations, after: Observations): readonly Observations[] {
+function subtractCounters(before: NodeProbeResults, after: NodeProbeResults): readonly NodeProbeResults[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
   if (old === undefined || now === undefined || !("observation" in old) || !("observation" in now)) return []
   const observation = now.observation.map((counts) => ({

@@ -2,7 +2,7 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { mergeInterfaces } from "../../decisions/announcement/interfaces.ts"
+import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
@@ -24,7 +24,7 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node in the
  * larger partition.
  */
-export function withObservedLeader(
+export function withObservedLayer2Leader(
   announced: ServiceAnnouncers,
   service: ServiceFacts,
   pool: Pool | undefined,
@@ -43,5 +43,8 @@ export function withObservedLeader(
   const covering = pool?.l2Advertisements.filter(
     ({ nodes, serviceSelectors }) => nodes.has(node) && isEmptyOrMatchesAny(serviceSelectors, service.labels),
   )
-  return { ...announced, layer2: { node, interfaces: covering?.length ? mergeInterfaces(covering) : "all" } }
+  return {
+    ...announced,
+    layer2: { node, interfaces: covering?.length ? mergeAdvertisementInterfaces(covering) : "all" },
+  }
 }

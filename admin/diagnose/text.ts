@@ -1,4 +1,4 @@
-import type { Advice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
+import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
 import { wrapText } from "../table.ts"
@@ -10,7 +10,7 @@ export function describeDiagnosis(diagnosis: Diagnosis, width: number, isVerbose
   const { state, line, steps, evidence, candidates, fix, commands, warnings } = diagnosis
   const shown = state !== "works" || isVerbose ? steps : []
   const column = Math.max(...shown.map(({ step }) => step.length)) + 2
-  const formatSection = (title: string, items: readonly Advice[]) =>
+  const formatSection = (title: string, items: readonly DiagnosisAdvice[]) =>
     items.length === 0 ? [] : [`${title}:`, ...items.flatMap((item) => describeAdvice(item, width))]
   const toAdvice = (texts: readonly string[]) => texts.map((text) => ({ text }))
   return [
@@ -40,7 +40,7 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatFailureLines = (all: readonly Diagnosis[]): readonly string[] =>
+export const formatDiagnosisFailures = (all: readonly Diagnosis[]): readonly string[] =>
   formatByReason(
     all.filter(({ state }) => state === "broken"),
     "are broken",
@@ -54,7 +54,7 @@ export function describeDiagnoses(all: readonly Diagnosis[], width: number, isVe
   const details = isVerbose
     ? all.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
-        ...formatFailureLines(all),
+        ...formatDiagnosisFailures(all),
         ...formatByReason(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
         ...formatWarnings(all),
       ]
@@ -92,7 +92,7 @@ function describeStep({ step: name, result, text }: DiagnosisStep, column: numbe
   )
 }
 
-function describeAdvice({ text, run }: Advice, width: number): readonly string[] {
+function describeAdvice({ text, run }: DiagnosisAdvice, width: number): readonly string[] {
   const lines =
     text === undefined ? [] : wrapText(run === undefined ? toSentence(text) : `${text}:`, width, "  - ", "    ")
   return run === undefined ? lines : [...lines, `      ${run}`]

@@ -4,7 +4,7 @@ import { isObject, type JsonObject, getObjectAt, asString, parseJson } from "../
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 /** Simulates the three-way merge of `kubectl apply`. Lists are replaced, and the manifest's status is ignored. */
-export function applyManifest(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
+export function simulateKubectlApply(present: JsonObject | undefined, manifest: JsonObject): JsonObject {
   const { status: _, metadata, ...rest } = manifest
   // Record the manifest for the next merge, as kubectl does.
   const annotations = { ...getObjectAt(metadata, "annotations"), [lastApplied]: JSON.stringify(manifest) }
@@ -16,7 +16,7 @@ export function applyManifest(present: JsonObject | undefined, manifest: JsonObj
 }
 
 /** Compares two objects. Of the metadata, only labels and annotations count, except last-applied-configuration. */
-export const isSameObject = (a: JsonObject, b: JsonObject): boolean =>
+export const hasSameObjectContent = (a: JsonObject, b: JsonObject): boolean =>
   isDeepStrictEqual(selectComparableFields(a), selectComparableFields(b))
 
 function selectComparableFields(object: JsonObject): JsonObject {

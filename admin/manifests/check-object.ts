@@ -7,21 +7,21 @@ import { customResourceDefinitions } from "../../kubernetes/resources/definition
 import { getObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
-export interface ObjectError {
+export interface ResourceFieldError {
   /** The path of the field, such as `spec.addresses[0]`. It is empty for the object itself. */
   readonly path: string
   readonly text: string
 }
 
-export interface ObjectCheck {
-  readonly errors: readonly ObjectError[]
-  readonly warnings: readonly ObjectError[]
+export interface ResourceValidationResult {
+  readonly errors: readonly ResourceFieldError[]
+  readonly warnings: readonly ResourceFieldError[]
   /** True if the object matches its CRD schema. Only such objects become part of the configuration. */
   readonly isReadable: boolean
 }
 
-const passed: ObjectCheck = { errors: [], warnings: [], isReadable: true }
-const failWith = (path: string, text: string): ObjectCheck => ({
+const passed: ResourceValidationResult = { errors: [], warnings: [], isReadable: true }
+const failWith = (path: string, text: string): ResourceValidationResult => ({
   errors: [{ path, text }],
   warnings: [],
   isReadable: false,
@@ -31,7 +31,7 @@ const failWith = (path: string, text: string): ObjectCheck => ({
  * Validates a `metallb.io` object as the API server would: name, schema, unknown fields and CEL rules. Other objects
  * pass.
  */
-export function checkObject(object: JsonObject): ObjectCheck {
+export function validateMetallbResource(object: JsonObject): ResourceValidationResult {
   if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
   const found = customResourceDefinitions.find(({ spec }) => spec.names.kind === kind)
@@ -65,7 +65,7 @@ export function checkObject(object: JsonObject): ObjectCheck {
 }
 
 /** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
-export const checkNamespace = (object: JsonObject, installNamespace: string): readonly ObjectError[] =>
+export const checkResourceNamespace = (object: JsonObject, installNamespace: string): readonly ResourceFieldError[] =>
   isMetalLBResource(object) && getObjectId(object, installNamespace).namespace !== installNamespace
     ? [
         {
@@ -79,7 +79,7 @@ const formatRemovedKindHint = (kind: string): string =>
   kind === "AddressPool" ? ". Use an IPAddressPool and an advertisement instead" : ""
 
 /** Checks that the name is an RFC 1123 subdomain. */
-function validateName(object: JsonObject): ObjectError[] {
+function validateName(object: JsonObject): ResourceFieldError[] {
   const name = asString(getObjectAt(object, "metadata")["name"])
   if (name === "") return [{ path: "metadata.name", text: "Required value: name or generateName is required" }]
   const label = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"

@@ -1,12 +1,12 @@
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, NodeFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
+import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { checkNamespace, checkObject } from "./check-object.ts"
+import { checkResourceNamespace, validateMetallbResource } from "./check-object.ts"
 import { buildClusterFacts } from "./facts.ts"
-import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectId } from "./objects.ts"
+import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type KubernetesObjectId } from "./objects.ts"
 import type { Manifest, ParsedManifests } from "./parse.ts"
 import type { UnrenderedDocument } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
@@ -25,7 +25,7 @@ export interface ManifestFinding {
 }
 
 /** The result of `troupe config check`. */
-export interface ManifestReport {
+export interface ManifestCheckReport {
   readonly valid: boolean
   readonly mode: BgpMode
   /** How many resources of `metallb.io` were checked. */
@@ -51,17 +51,17 @@ export interface ManifestCheckOptions {
 }
 
 /** An object with its source location. Objects from the cluster have no file. */
-export type ObjectWithSource = Omit<Manifest, "file"> & { readonly file?: string }
+export type ObjectWithFileLocation = Omit<Manifest, "file"> & { readonly file?: string }
 
 /**
  * Validates each object as the API server would, and the whole configuration as the daemons would. The report includes
  * the parse errors.
  */
 export function checkManifests(
-  manifests: readonly ObjectWithSource[],
+  manifests: readonly ObjectWithFileLocation[],
   errors: ParsedManifests["errors"],
   { mode, installNamespace, isComplete, unrendered = [] }: ManifestCheckOptions,
-): ManifestReport {
+): ManifestCheckReport {
   const findings: ManifestFinding[] = errors.map((error) => ({ severity: "error", ...error }))
   for (const { errors, ...warning } of unrendered)
     findings.push(
@@ -69,15 +69,16 @@ export function checkManifests(
       ...errors.map((error): ManifestFinding => ({ severity: "error", ...error })),
     )
   const isPartial = unrendered.length > 0
-  const known = new Map<string, ObjectWithSource>()
-  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithSource, field: string, text: string) =>
+  const known = new Map<string, ObjectWithFileLocation>()
+  const add = (severity: ManifestFinding["severity"], manifest: ObjectWithFileLocation, field: string, text: string) =>
     findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
     const key = toObjectKey(getObjectId(manifest.object, installNamespace))
-    const { errors, warnings, isReadable } = checkObject(manifest.object)
+    const { errors, warnings, isReadable } = validateMetallbResource(manifest.object)
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
-    for (const { path, text } of checkNamespace(manifest.object, installNamespace)) add("error", manifest, path, text)
+    for (const { path, text } of checkResourceNamespace(manifest.object, installNamespace))
+      add("error", manifest, path, text)
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
       const location = before.file === undefined ? "" : `, first at ${before.file}:${before.findLine("")}`
@@ -90,11 +91,11 @@ export function checkManifests(
     installNamespace,
     true,
   ).configuration
-  const findManifest = (id: ObjectId) => known.get(toObjectKey(id))
+  const findManifest = (id: KubernetesObjectId) => known.get(toObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
-  const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findModeWarnings(mode, facts)]
+  const warnings = [...(isPartial ? [] : findConfigurationWarnings(facts)), ...findBgpModeWarnings(mode, facts)]
   for (const { object, field, text } of warnings) {
     const manifest = findManifest({ ...object, namespace: installNamespace })
     findings.push(createFinding("warning", manifest, installNamespace, field, text, object, toFieldPath(field)))
@@ -117,7 +118,7 @@ export function checkManifests(
 
 function toConfigurationFinding(
   error: ValidationError,
-  findManifest: (id: ObjectId) => ObjectWithSource | undefined,
+  findManifest: (id: KubernetesObjectId) => ObjectWithFileLocation | undefined,
   installNamespace: string,
   isComplete: boolean,
 ): ManifestFinding {
@@ -163,7 +164,7 @@ function toFieldPath(field = ""): string {
 
 function createFinding(
   severity: ManifestFinding["severity"],
-  manifest: ObjectWithSource | undefined,
+  manifest: ObjectWithFileLocation | undefined,
   installNamespace: string,
   field: string,
   text: string,
@@ -184,13 +185,13 @@ function createFinding(
   })
 }
 
-function isOldConfiguration({ object }: ObjectWithSource): boolean {
+function isOldConfiguration({ object }: ObjectWithFileLocation): boolean {
   const config = asString(getObjectAt(object, "data")["config"])
   return object["kind"] === "ConfigMap" && /^[ \t]*address-pools:/m.test(config)
 }
 
 /** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
-function isBgpExtras({ object }: ObjectWithSource, installNamespace: string): boolean {
+function isBgpExtras({ object }: ObjectWithFileLocation, installNamespace: string): boolean {
   const { kind, namespace, name } = getObjectId(object, installNamespace)
   if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""

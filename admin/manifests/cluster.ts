@@ -1,7 +1,7 @@
 import { UserError } from "../../common/user-error.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type Collection,
+  type ResourceCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
@@ -24,7 +24,7 @@ export interface ClusterObjects {
 }
 
 /** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
-const serviceCidrs: Collection = {
+const serviceCidrs: ResourceCollection = {
   path: "/apis/networking.k8s.io/v1/servicecidrs",
   resource: "servicecidrs",
   kind: "ServiceCIDR",
@@ -39,11 +39,11 @@ const maxPages = 400
  * collections, which are optional.
  * @throws {UserError} if the connection or an essential list fails.
  */
-export const readCluster = (
+export const connectAndListClusterObjects = (
   options: ClusterOptions,
   installNamespace: string,
   parts: "everything" | "configuration",
-  more: readonly Collection[] = [],
+  more: readonly ResourceCollection[] = [],
 ): Promise<ClusterObjects> =>
   withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, parts, more))
 
@@ -59,18 +59,18 @@ export function listCollectionsToRead(installNamespace: string, parts: "everythi
 }
 
 /**
- * Lists the same objects as `readCluster`, over an existing connection.
+ * Lists the same objects as `connectAndListClusterObjects`, over an existing connection.
  * @throws {UserError} if an essential list fails.
  */
 export async function listClusterObjects(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   installNamespace: string,
   parts: "everything" | "configuration",
-  more: readonly Collection[] = [],
+  more: readonly ResourceCollection[] = [],
 ): Promise<ClusterObjects> {
   const { essential, useful: optional } = listCollectionsToRead(installNamespace, parts)
   const useful = [...optional, ...more]
-  const listAll = (collections: readonly Collection[]) =>
+  const listAll = (collections: readonly ResourceCollection[]) =>
     Promise.all(collections.map((collection) => listCollection(cluster, collection)))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
   const failed = needed.filter((found) => "failure" in found)
@@ -90,7 +90,7 @@ export async function listClusterObjects(
 }
 
 /** The objects of a collection, or the error that prevented listing it. */
-export type CollectionListing =
+export type CollectionListResult =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
 
@@ -99,10 +99,10 @@ export type CollectionListing =
  * BigInt.
  */
 export async function listCollection(
-  cluster: Pick<Cluster, "request">,
-  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: Collection,
+  cluster: Pick<ApiServerClient, "request">,
+  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: ResourceCollection,
   hasExactIntegers = false,
-): Promise<CollectionListing> {
+): Promise<CollectionListResult> {
   const objects: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
@@ -125,8 +125,8 @@ export async function listCollection(
  * @throws {UserError} if the list fails.
  */
 export async function listCollectionOrThrow(
-  cluster: Pick<Cluster, "request">,
-  collection: Collection,
+  cluster: Pick<ApiServerClient, "request">,
+  collection: ResourceCollection,
 ): Promise<readonly JsonObject[]> {
   const listed = await listCollection(cluster, collection)
   if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
@@ -134,7 +134,11 @@ export async function listCollectionOrThrow(
 }
 
 /** Names the RBAC right to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
-function listRight({ path, resource, apiVersion }: Pick<Collection, "path" | "resource" | "apiVersion">): string {
+function listRight({
+  path,
+  resource,
+  apiVersion,
+}: Pick<ResourceCollection, "path" | "resource" | "apiVersion">): string {
   const group = apiVersion.split("/").slice(0, -1)
   const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
   return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`

@@ -6,7 +6,7 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import type { ObjectSet } from "./objects.ts"
+import type { KubernetesObjectMap } from "./objects.ts"
 
 /** The IP families of a cluster, primary first. */
 export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | "IPv6", "IPv4" | "IPv6"]
@@ -15,7 +15,7 @@ export type ClusterIpFamilies = readonly ["IPv4" | "IPv6"] | readonly ["IPv4" | 
  * Infers the cluster's IP families, primary first, from ServiceCIDRs, Pod CIDRs and cluster IPs. `isCertain` is false if
  * single-stack is only assumed.
  */
-export function inferClusterFamilies(objects: ObjectSet): {
+export function inferClusterFamilies(objects: KubernetesObjectMap): {
   readonly families: ClusterIpFamilies
   readonly isCertain: boolean
 } {

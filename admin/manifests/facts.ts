@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type {
   ConfigurationFacts,
-  Endpoint,
+  EndpointSliceEntry,
   EndpointFacts,
   NamespaceFacts,
   NodeFacts,
@@ -14,12 +14,12 @@ import { toNamespaceFacts, toNodeFacts } from "../../kubernetes/client/facts/clu
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { toEndpointSliceFacts } from "../../kubernetes/client/facts/endpoints.ts"
 import { toResourceFacts } from "../../kubernetes/client/facts/resource.ts"
-import { createSecretReader } from "../../kubernetes/client/facts/secret.ts"
+import { createPasswordSecretParser } from "../../kubernetes/client/facts/secret.ts"
 import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
-import { ignoresExcludeLabel } from "./load-balancer-class.ts"
-import { getObjectId, isMetalLBResource, type ObjectId, type ObjectSet } from "./objects.ts"
+import { hasIgnoreExcludeLbFlag } from "./load-balancer-class.ts"
+import { getObjectId, isMetalLBResource, type KubernetesObjectId, type KubernetesObjectMap } from "./objects.ts"
 
 /** A snapshot of all inputs to allocation and announcement decisions. */
 export interface ClusterFacts {
@@ -35,18 +35,22 @@ export interface ClusterFacts {
   /** True if the speakers run with `--ignore-exclude-lb`. */
   readonly ignoresExcludeLabel: boolean
   /** Resources that fail schema validation, and are ignored. */
-  readonly unreadable: readonly { readonly id: ObjectId; readonly text: string }[]
+  readonly unreadable: readonly { readonly id: KubernetesObjectId; readonly text: string }[]
 }
 
 /** Extracts the inputs of allocation and announcement decisions from Kubernetes objects, with the same code as the daemons. */
-export function buildClusterFacts(objects: ObjectSet, installNamespace: string, includesSecrets = false): ClusterFacts {
+export function buildClusterFacts(
+  objects: KubernetesObjectMap,
+  installNamespace: string,
+  includesSecrets = false,
+): ClusterFacts {
   const services = new Map<ServiceKey, ServiceFacts>()
-  const endpoints = new Map<ServiceKey, Endpoint[]>()
+  const endpoints = new Map<ServiceKey, EndpointSliceEntry[]>()
   const nodes = new Map<string, NodeFacts>()
   const namespaces: NamespaceFacts[] = []
   const secrets: SecretFacts[] = []
   const speakers = new Set<string>()
-  const readSecret = createSecretReader()
+  const readSecret = createPasswordSecretParser()
   for (const object of objects.values()) {
     const { kind, namespace, name } = getObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
@@ -73,15 +77,15 @@ export function buildClusterFacts(objects: ObjectSet, installNamespace: string, 
       namespaces,
     }),
     speakers: speakers.size === 0 ? "off" : speakers,
-    ignoresExcludeLabel: ignoresExcludeLabel(objects.values(), installNamespace),
+    ignoresExcludeLabel: hasIgnoreExcludeLbFlag(objects.values(), installNamespace),
     unreadable,
   }
 }
 
 type Resources = Omit<ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">
 
-function readResources(objects: ObjectSet, installNamespace: string) {
-  const unreadable: { readonly id: ObjectId; readonly text: string }[] = []
+function readResources(objects: KubernetesObjectMap, installNamespace: string) {
+  const unreadable: { readonly id: KubernetesObjectId; readonly text: string }[] = []
   const found: Record<string, ResourceFacts[]> = {}
   for (const [list, { kind }] of Object.entries(configurationCollections(installNamespace))) {
     const all: ResourceFacts[] = []

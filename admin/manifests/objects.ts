@@ -1,7 +1,7 @@
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 
 /** Identifies an object regardless of its API version. */
-export interface ObjectId {
+export interface KubernetesObjectId {
   readonly kind: string
   /** The object's namespace. It is empty for cluster-scoped kinds. */
   readonly namespace: string
@@ -16,7 +16,7 @@ export const metallbGroup = "metallb.io"
  * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
  * `default` otherwise.
  */
-export function getObjectId(object: JsonObject, installNamespace: string): ObjectId {
+export function getObjectId(object: JsonObject, installNamespace: string): KubernetesObjectId {
   const metadata = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
   const declared = asString(metadata["namespace"])
@@ -24,11 +24,11 @@ export function getObjectId(object: JsonObject, installNamespace: string): Objec
   return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: asString(metadata["name"]) }
 }
 
-/** Returns the key of an object in an `ObjectSet`. */
-export const toObjectKey = ({ kind, namespace, name }: ObjectId): string => `${kind} ${namespace}/${name}`
+/** Returns the key of an object in an `KubernetesObjectMap`. */
+export const toObjectKey = ({ kind, namespace, name }: KubernetesObjectId): string => `${kind} ${namespace}/${name}`
 
 /** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
-export const formatObjectId = ({ kind, namespace, name }: ObjectId): string =>
+export const formatObjectId = ({ kind, namespace, name }: KubernetesObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
@@ -41,10 +41,13 @@ export const getApiGroup = ({ apiVersion }: JsonObject): string => {
 export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbGroup
 
 /** The objects of a cluster, by `toObjectKey`. */
-export type ObjectSet = ReadonlyMap<string, JsonObject>
+export type KubernetesObjectMap = ReadonlyMap<string, JsonObject>
 
 /** Indexes objects by `toObjectKey`. The last of two duplicates wins. */
-export const createObjectSet = (objects: Iterable<JsonObject>, installNamespace: string): ObjectSet =>
+export const createKubernetesObjectMap = (
+  objects: Iterable<JsonObject>,
+  installNamespace: string,
+): KubernetesObjectMap =>
   new Map([...objects].map((object) => [toObjectKey(getObjectId(object, installNamespace)), object]))
 
 /** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */

@@ -27,7 +27,7 @@ export interface Manifest {
 }
 
 /** An error at a line of a file. Lines start at 1. */
-export interface FileError {
+export interface ManifestFileError {
   readonly file: string
   readonly line: number
   readonly text: string
@@ -36,15 +36,15 @@ export interface FileError {
 /** The objects that could be parsed, and the errors of the other documents. */
 export interface ParsedManifests {
   readonly manifests: readonly Manifest[]
-  readonly errors: readonly FileError[]
+  readonly errors: readonly ManifestFileError[]
 }
 
 /** The error message for a document that is a kustomize patch instead of a complete object. */
-export const patchDocumentMessage =
+export const unrenderedPatchMessage =
   "This is a kustomize patch. Render it with `kubectl kustomize`, and pass the output with `-f -`."
 
 /** The error message for a document that contains template expressions (`{{ … }}`), as in Helm or Ansible. */
-export const templateDocumentMessage =
+export const unrenderedTemplateMessage =
   "This is a template. Render it, for example with `helm template`, and pass the output with `-f -`."
 
 const maxObjects = 100_000
@@ -52,16 +52,16 @@ const maxObjects = 100_000
 /** Parses YAML or JSON documents and flattens Lists. Returns errors with their line. Never throws. */
 export function parseManifests(sources: readonly ManifestSource[]): ParsedManifests {
   const manifests: Manifest[] = []
-  const errors: FileError[] = []
+  const errors: ManifestFileError[] = []
   for (const source of sources) parseSource(source, manifests, errors)
   return { manifests, errors }
 }
 
 type LineFinder = (path: string) => number
 
-function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: FileError[]): void {
+function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[], errors: ManifestFileError[]): void {
   const add = (value: unknown, findLine: LineFinder) => {
-    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: patchDocumentMessage })
+    if (isJsonPatch(value)) errors.push({ file, line: findLine(""), text: unrenderedPatchMessage })
     else if (isObject(value) && /(^|[/\\])kustomization\.ya?ml$/.test(file))
       manifests.push({
         file,
@@ -89,7 +89,7 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
     const [syntaxError] = document.errors
     const templateAt = text.indexOf("{{", document.range[0])
     if (templateAt >= 0 && templateAt < document.range[2] && (syntaxError || hasMapAsKey(document))) {
-      errors.push({ file, line: counter.linePos(templateAt).line, text: templateDocumentMessage })
+      errors.push({ file, line: counter.linePos(templateAt).line, text: unrenderedTemplateMessage })
       continue
     }
     if (syntaxError) {
@@ -138,7 +138,7 @@ function addObject(
   value: unknown,
   findLine: LineFinder,
   manifests: Manifest[],
-  errors: FileError[],
+  errors: ManifestFileError[],
 ): void {
   const addError = (text: string) => void errors.push({ file, line: findLine(""), text })
   if (!isObject(value)) return addError("the document is not an object")

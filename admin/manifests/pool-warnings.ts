@@ -1,6 +1,6 @@
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import { readPools } from "../../config/pools.ts"
-import { isBuggyAddress } from "../../decisions/allocation/capacity.ts"
+import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
 import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
@@ -17,7 +17,7 @@ export function* findPoolWarnings(facts: ConfigurationFacts) {
     const object = { kind: "IPAddressPool", name } as const
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))
-      .filter(([ip]) => !(avoidBuggyIPs && isBuggyAddress(ipToNumber(ip), getIpFamily(ip))))
+      .filter(([ip]) => !(avoidBuggyIPs && isIpv4EndingIn0Or255(ipToNumber(ip), getIpFamily(ip))))
     if (inUse.length > 0) {
       const lines = inUse.slice(0, maxListed).map(([ip, use]) => `${ip} is ${use}.`)
       if (inUse.length > maxListed) lines.push(`There are ${inUse.length - maxListed} more.`)

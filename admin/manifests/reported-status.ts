@@ -1,15 +1,19 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type Collection, metallbCollection, sessionStateCollection } from "../../kubernetes/client/collections.ts"
+import {
+  type ResourceCollection,
+  metallbCollection,
+  bgpSessionStateCollection,
+} from "../../kubernetes/client/collections.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/json.ts"
 
 /** The state that speakers report in status objects. It reflects the active configuration, which may not be the newest. */
-export interface ReportedStatus {
-  readonly sessions: readonly ReportedSession[]
+export interface SpeakerReportedStatus {
+  readonly sessions: readonly ReportedBgpSession[]
   readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
 }
 
 /** A BGP session as its BGPSessionState reports it. */
-export interface ReportedSession {
+export interface ReportedBgpSession {
   readonly node: string
   /** Name of the BGPPeer. */
   readonly peer: string
@@ -27,15 +31,15 @@ export interface ReportedAnnouncements {
 }
 
 /** Returns the collections of the speakers' status objects. */
-export const listStatusCollections = (installNamespace: string): readonly Collection[] => [
-  sessionStateCollection(installNamespace),
+export const listStatusCollections = (installNamespace: string): readonly ResourceCollection[] => [
+  bgpSessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
 ]
 
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
-export function readReportedStatus(objects: Iterable<JsonObject>): ReportedStatus {
-  const sessions: ReportedSession[] = []
+export function readSpeakerReportedStatus(objects: Iterable<JsonObject>): SpeakerReportedStatus {
+  const sessions: ReportedBgpSession[] = []
   const announced = new Map<ServiceKey, ReportedAnnouncements>()
   for (const object of objects) {
     const { kind } = object
@@ -76,7 +80,7 @@ const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements):
   bgp: [...a.bgp, ...b.bgp],
 })
 
-const readSession = (status: JsonObject): ReportedSession => ({
+const readSession = (status: JsonObject): ReportedBgpSession => ({
   node: asString(status["node"]),
   peer: asString(status["peerName"]),
   address: asString(status["peer"]),

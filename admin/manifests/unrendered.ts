@@ -8,24 +8,24 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { checkObject, type ObjectError } from "./check-object.ts"
+import { validateMetallbResource, type ResourceFieldError } from "./check-object.ts"
 import { isMetalLBResource, metallbGroup, inferInstallNamespace } from "./objects.ts"
 import {
-  type FileError,
+  type ManifestFileError,
   type Manifest,
   type ParsedManifests,
-  patchDocumentMessage,
-  templateDocumentMessage,
+  unrenderedPatchMessage,
+  unrenderedTemplateMessage,
 } from "./parse.ts"
 
 /** A kustomize patch, or a document with variables, that must be rendered before it is applied. `text` tells the user how. */
-export interface UnrenderedDocument extends FileError {
+export interface UnrenderedDocument extends ManifestFileError {
   /** The schema errors that would remain after the document is rendered. */
-  readonly errors: readonly FileError[]
+  readonly errors: readonly ManifestFileError[]
 }
 
 /** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
-export interface ClassifiedManifests extends ParsedManifests {
+export interface ManifestsWithUnrendered extends ParsedManifests {
   readonly unrendered: readonly UnrenderedDocument[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
@@ -34,17 +34,17 @@ export interface ClassifiedManifests extends ParsedManifests {
 /** Matches `${NAME}`, `$(NAME)` and `$NAME`. */
 const variablePattern = /\$(?:[{(]|(?=[A-Z]))(\w+)/
 
-const needsRendering = ({ text }: FileError): boolean =>
-  text === patchDocumentMessage || text === templateDocumentMessage
+const needsRendering = ({ text }: ManifestFileError): boolean =>
+  text === unrenderedPatchMessage || text === unrenderedTemplateMessage
 
 /**
  * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables.
  * `nearby` holds the kustomization files from the manifests' directories, which show which files are patches.
  */
-export function classifyManifests(
+export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
-): ClassifiedManifests {
+): ManifestsWithUnrendered {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),
@@ -53,8 +53,8 @@ export function classifyManifests(
   const unrendered: UnrenderedDocument[] = parseErrors.filter(needsRendering).map((patch) => ({ ...patch, errors: [] }))
   for (const manifest of manifests) {
     const { file, object, findLine } = manifest
-    const schemaErrors = checkObject(object).errors
-    const skip = (field: string, text: string, isRepaired: (error: ObjectError) => boolean) => {
+    const schemaErrors = validateMetallbResource(object).errors
+    const skip = (field: string, text: string, isRepaired: (error: ResourceFieldError) => boolean) => {
       const errors = schemaErrors
         .filter((error) => !isRepaired(error))
         .map((error) => ({ file, line: findLine(error.path), text: `${error.path}: ${error.text}` }))
@@ -68,13 +68,13 @@ export function classifyManifests(
     const [first] = variables
     if (isKustomization(manifest)) {
       if (asArray(object["patches"]).some((patch) => "patch" in getObjectAt(patch)))
-        skip("patches", patchDocumentMessage, () => true)
+        skip("patches", unrenderedPatchMessage, () => true)
     } else if (isPatch)
-      skip("", patchDocumentMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
+      skip("", unrenderedPatchMessage, ({ text }) => !text.startsWith("unknown field") || text.includes("$"))
     else if (first !== undefined) {
       const text =
         first.name === undefined
-          ? templateDocumentMessage
+          ? unrenderedTemplateMessage
           : `The variable \${${first.name}} has no value here. Substitute it, for example with envsubst, and pass the output with \`-f -\`.`
       skip(first.field, text, (error) => variables.some(({ field }) => field.startsWith(error.path)))
     } else complete.push(withKustomizedNamespace(manifest, kustomizations))

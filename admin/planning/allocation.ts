@@ -1,25 +1,25 @@
 import { isDeepStrictEqual } from "node:util"
-import { sortForAdoption } from "../../actors/allocator/allocator-state.ts"
+import { sortServicesForAddressAdoption } from "../../actors/allocator/allocator-state.ts"
 import { needsReconcile } from "../../actors/allocator/allocator.ts"
-import { readAssignment } from "../../actors/allocator/service.ts"
+import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
-import { decodeProbeConflicts, probeConfigMap } from "../../config/address-probes.ts"
-import { parseAddressRecords, retentionConfigMap } from "../../config/address-records.ts"
-import { compileConfiguration, selectAllocationFacts } from "../../config/compile.ts"
+import { decodeAddressProbeConflicts, addressProbeConfigMapName } from "../../config/address-probes.ts"
+import { parseAddressRetentionRecords, addressRetentionConfigMapName } from "../../config/address-records.ts"
+import { compileConfiguration, selectResourcesForAllocation } from "../../config/compile.ts"
 import type { ConfigurationFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
-import { findPools } from "../../decisions/allocation/assign.ts"
+import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
 import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
 import { findAddressesInConfiguration, findAddressesInServices } from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import { ReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
+import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
-import { Reservations } from "../../decisions/allocation/reservations.ts"
+import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { asStringMap } from "../../kubernetes/client/json.ts"
-import { toObjectKey, type ObjectSet } from "../manifests/objects.ts"
+import { toObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
 export interface SimulatedReconcile {
@@ -40,7 +40,7 @@ interface SimulationOptions {
    * The cluster's objects. The simulator reads retained addresses and address conflicts from the controller's ConfigMaps among
    * them.
    */
-  readonly objects?: ObjectSet
+  readonly objects?: KubernetesObjectMap
 }
 
 /** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
@@ -52,8 +52,8 @@ const nowMs = Number.MAX_SAFE_INTEGER
 export class AllocationSimulator {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
-  readonly #reservations: Reservations
-  readonly #queue: ReconcileQueue
+  readonly #reservations: AddressReservationTracker
+  readonly #queue: ServiceReconcileQueue
   #pools: ReadonlyMap<string, Pool> | undefined
   #table = new AllocationTable(new Map())
 
@@ -62,13 +62,14 @@ export class AllocationSimulator {
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // After `troupe addresses import`, the ConfigMap may have no `retention` key yet. Assume the default of 168h then.
-    const { assignments = "", retention = assignments === "" ? "0" : "168h" } = readConfigMap(retentionConfigMap)
+    const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
+      readConfigMap(addressRetentionConfigMapName)
     this.#options = options
-    this.#reservations = new Reservations(parseDurationMs(retention) ?? 0)
-    this.#reservations.retention.merge(new Map(), parseAddressRecords(assignments).records, nowMs)
-    for (const [address, mac] of decodeProbeConflicts(readConfigMap(probeConfigMap)))
+    this.#reservations = new AddressReservationTracker(parseDurationMs(retention) ?? 0)
+    this.#reservations.retention.merge(new Map(), parseAddressRetentionRecords(assignments).records, nowMs)
+    for (const [address, mac] of decodeAddressProbeConflicts(readConfigMap(addressProbeConfigMapName)))
       this.#reservations.setProbeStatus(address, { kind: "conflict", mac })
-    this.#queue = new ReconcileQueue(this.#reservations.retention)
+    this.#queue = new ServiceReconcileQueue(this.#reservations.retention)
   }
 
   /** Loads the Services and the configuration, as the controller does at startup. Returns the validation errors of the pools. */
@@ -80,7 +81,9 @@ export class AllocationSimulator {
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
     this.#reservations.setKnownUses("configuration", findAddressesInConfiguration(configuration))
-    const compiled = compileConfiguration(selectAllocationFacts(configuration), { namespace: this.#options.namespace })
+    const compiled = compileConfiguration(selectResourcesForAllocation(configuration), {
+      namespace: this.#options.namespace,
+    })
     if (!compiled.ok) return compiled.error
     if (!isDeepStrictEqual(this.#pools, compiled.value.pools)) this.#replacePools(compiled.value.pools)
     return []
@@ -173,14 +176,15 @@ export class AllocationSimulator {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of sortForAdoption(
+    for (const key of sortServicesForAddressAdoption(
       [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.getAssignment(key) } }]),
     )) {
       const facts = this.facts(key)
       if (facts === undefined) continue
       this.#queue.add(facts)
-      const assignment = before.getAssignment(key) ?? readAssignment(facts)
-      if (assignment !== undefined && findPools(facts, pools, assignment.addresses).ok) this.#table.adopt(assignment)
+      const assignment = before.getAssignment(key) ?? readAddressAssignment(facts)
+      if (assignment !== undefined && groupByPermittedPool(facts, pools, assignment.addresses).ok)
+        this.#table.adopt(assignment)
     }
   }
 }

@@ -1,6 +1,6 @@
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeServiceReason } from "../../decisions/announcement/service.ts"
+import { describeCommonAnnouncementReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
@@ -11,14 +11,14 @@ export interface AnnouncementChange {
   readonly changes: boolean
   readonly layer2: { readonly before?: string; readonly after?: string; readonly reasons: readonly string[] }
   readonly bgp: {
-    readonly starts: readonly PlannedRoute[]
-    readonly stops: readonly PlannedRoute[]
+    readonly starts: readonly PlannedBgpRoute[]
+    readonly stops: readonly PlannedBgpRoute[]
     readonly reasons: readonly string[]
   }
 }
 
 /** A prefix that several nodes advertise to the same peers. */
-export interface PlannedRoute {
+export interface PlannedBgpRoute {
   readonly prefix: string
   readonly peers: readonly string[]
   readonly nodes: readonly string[]
@@ -62,7 +62,7 @@ const subtractRoutes = (routes: Routes, others: Routes): Routes => {
   })
 }
 
-const groupRoutes = (routes: Routes): readonly PlannedRoute[] =>
+const groupRoutes = (routes: Routes): readonly PlannedBgpRoute[] =>
   [...Map.groupBy(routes, ({ prefix, peers }) => `${prefix} ${peers.join(",")}`).values()].flatMap((same) => {
     const [first] = same
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
@@ -86,5 +86,5 @@ function describeRejection({ verdicts }: ServiceAnnouncers, node: string): reado
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"
     ? undefined
-    : verdict.reasons.map(describeServiceReason)
+    : verdict.reasons.map(describeCommonAnnouncementReason)
 }

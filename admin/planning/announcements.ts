@@ -1,11 +1,11 @@
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { decideService, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
   type ServiceWithEndpoints,
-  findSharingServices,
-  buildSharedAddress,
+  findServicesSharingAddresses,
+  buildSharedAddressElection,
 } from "../../decisions/announcement/shared-address.ts"
-import { NameIndex } from "../../common/collections.ts"
+import { NamesByKeyIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
@@ -16,10 +16,10 @@ import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterFacts } from "../manifests/facts.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
-import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 
 /** The configuration that each node's speaker is expected to use. */
-export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
+export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
   /** Returns the other Services that share an address, and therefore a layer 2 election, with a Service. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
@@ -38,8 +38,8 @@ export interface ActiveConfiguration extends Pick<ClusterFacts, "ignoresExcludeL
 export function compileActiveConfiguration(
   facts: ClusterFacts,
   namespace: string,
-  before?: ActiveConfiguration,
-): ActiveConfiguration {
+  before?: ActiveSpeakerConfiguration,
+): ActiveSpeakerConfiguration {
   const snapshots = new Map<string, ConfigurationSnapshot>()
   const { peers, bgpAdvertisements } = facts.configuration
   const variesByNode = [...peers, ...bgpAdvertisements].some(({ spec }) => (spec.nodeSelectors ?? []).length > 0)
@@ -61,14 +61,14 @@ export function compileActiveConfiguration(
   })
 }
 
-function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveConfiguration["listSharers"] {
+function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveSpeakerConfiguration["listSharers"] {
   const listAddresses = (service: ServiceFacts | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
-  const byAddress = new NameIndex<Ip>()
+  const byAddress = new NamesByKeyIndex<Ip>()
   for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
   return (own) =>
     [
-      ...findSharingServices(
+      ...findServicesSharingAddresses(
         listAddresses(own),
         (ip) => byAddress.get(ip),
         (key) => listAddresses(services.get(key)),
@@ -105,7 +105,7 @@ function compileValidSubset(configuration: ConfigurationFacts, namespace: string
 }
 
 /** The nodes and speakers for which announcements are predicted. If `speakers` is "off", every node is assumed to run one. */
-export interface SpeakerContext {
+export interface AnnouncementPredictionContext {
   readonly nodes: ReadonlyMap<string, NodeFacts>
   readonly speakers: ReadonlySet<string> | "off"
   readonly loadBalancerClass: string
@@ -123,19 +123,19 @@ export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map()
 export function predictAnnouncements(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,
-  { snapshots, listSharers, ignoresExcludeLabel }: ActiveConfiguration,
-  speakerContext: SpeakerContext,
+  { snapshots, listSharers, ignoresExcludeLabel }: ActiveSpeakerConfiguration,
+  speakerContext: AnnouncementPredictionContext,
   electsOnEveryNode = false,
 ): ServiceAnnouncers {
-  const verdicts = new Map<string, ServiceVerdict>()
+  const verdicts = new Map<string, AnnouncementVerdict>()
   const bgp: ServiceAnnouncers["bgp"][number][] = []
   let leader: string | undefined
   let layer2: ServiceAnnouncers["layer2"]
   const speakers = listSpeakerNodes(speakerContext, snapshots)
   const group = [{ service, endpoints }, ...listSharers(service)]
   const decide = (on: ClusterView) =>
-    decideService(service, endpoints, on, {
-      shared: on.speakers === "unknown" ? undefined : buildSharedAddress(group, on),
+    decideServiceAnnouncement(service, endpoints, on, {
+      shared: on.speakers === "unknown" ? undefined : buildSharedAddressElection(group, on),
     })
   const decideOn = (nodeName: string, snapshot: ConfigurationSnapshot, shouldElect: boolean) =>
     speakerContext.live?.getVerdict(nodeName, service.key) ??
@@ -147,7 +147,7 @@ export function predictAnnouncements(
     verdicts.set(node, verdict)
     const { decision } = verdict
     if (decision.kind !== "considered") continue
-    leader ??= listCandidates(verdict)[0]
+    leader ??= listElectionCandidates(verdict)[0]
     if (decision.bgp.decision.kind !== "announce") continue
     for (const { prefix, peers } of decision.bgp.decision.routes) {
       const active = speakerContext.live?.getPeers(node) ?? listNodePeers(snapshot, speakerContext.nodes.get(node))
@@ -171,8 +171,8 @@ export function predictAnnouncements(
 
 /** Returns the nodes with a speaker, or all nodes if no speaker Pod is known. */
 function listSpeakerNodes(
-  { nodes, speakers, live }: SpeakerContext,
-  snapshots: ActiveConfiguration["snapshots"],
+  { nodes, speakers, live }: AnnouncementPredictionContext,
+  snapshots: ActiveSpeakerConfiguration["snapshots"],
 ): readonly string[] {
   const all = live?.speakers ?? speakers
   return [...(all === "off" ? nodes.keys() : all)].filter((node) => snapshots.has(node)).sort()
@@ -181,7 +181,7 @@ function listSpeakerNodes(
 function buildClusterView(
   nodeName: string,
   snapshot: ConfigurationSnapshot,
-  speakerContext: SpeakerContext,
+  speakerContext: AnnouncementPredictionContext,
   shouldElect: boolean,
   ignoreExcludeLoadBalancer: boolean,
 ): ClusterView {

@@ -6,28 +6,32 @@ import {
   assignmentMethodText,
 } from "../../decisions/allocation/reasons.ts"
 import {
-  poolAnnotation,
+  allocatedFromPoolAnnotation,
   parseRequestedAddresses,
   getRequestedPool,
-  getSharingConstraints,
+  getAddressSharingConstraints,
   getRequestedPools,
 } from "../../decisions/allocation/request.ts"
 import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
 import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { describeServiceReason, type ServiceVerdict } from "../../decisions/announcement/service.ts"
+import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
-import { formatObjectId, type ObjectSet } from "../manifests/objects.ts"
-import { type ReportedStatus, type ReportedSession, readReportedStatus } from "../manifests/reported-status.ts"
+import { formatObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
+import {
+  type SpeakerReportedStatus,
+  type ReportedBgpSession,
+  readSpeakerReportedStatus,
+} from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
-import { listCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { isSessionUp } from "../status/session-states.ts"
+import { listElectionCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
-import { predictAnnouncements, type ActiveConfiguration, compileActiveConfiguration } from "./announcements.ts"
+import { predictAnnouncements, type ActiveSpeakerConfiguration, compileActiveConfiguration } from "./announcements.ts"
 import type { LiveSpeakerState } from "./live-state.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
@@ -56,12 +60,12 @@ export interface ServiceExplanation {
     /** The layer 2 candidates: the leader, then the standbys. */
     readonly order: readonly string[]
     readonly election: readonly string[]
-    readonly nodes: readonly NodeExplanation[]
+    readonly nodes: readonly NodeAnnouncementExplanation[]
   }
   readonly notes: readonly string[]
 }
 
-export interface NodeExplanation {
+export interface NodeAnnouncementExplanation {
   readonly node: string
   readonly layer2: ProtocolExplanation
   readonly bgp: ProtocolExplanation
@@ -73,7 +77,7 @@ interface ProtocolExplanation {
 }
 
 /** The settings and live state of the Troupe installation that are needed to explain a Service. */
-export interface ExplainOptions {
+export interface ExplainServiceOptions {
   readonly installNamespace: string
   readonly loadBalancerClass: string
   /** The state that running speakers reported. Absent if none was queried. */
@@ -82,21 +86,21 @@ export interface ExplainOptions {
 
 /** Explains a Service's addresses and announcements. Returns undefined if the Service does not exist. */
 export const explainService = (
-  objects: ObjectSet,
+  objects: KubernetesObjectMap,
   key: ServiceKey,
-  options: ExplainOptions,
-): ServiceExplanation | undefined => createExplainer(objects, options)(key)
+  options: ExplainServiceOptions,
+): ServiceExplanation | undefined => createServiceExplainer(objects, options)(key)
 
 /** Returns a function that explains one Service at a time. Unlike `explainService`, it analyzes the cluster only once. */
-export function createExplainer(
-  objects: ObjectSet,
-  options: ExplainOptions,
+export function createServiceExplainer(
+  objects: KubernetesObjectMap,
+  options: ExplainServiceOptions,
 ): (key: ServiceKey) => ServiceExplanation | undefined {
   const facts = buildClusterFacts(objects, options.installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: options.installNamespace, objects })
   const errors = allocation.start(facts.services.values(), facts.configuration)
   const active = compileActiveConfiguration(facts, options.installNamespace)
-  const reported = readReportedStatus(objects.values())
+  const reported = readSpeakerReportedStatus(objects.values())
   return (key) => {
     const service = facts.services.get(key)
     return service && explainOne(service, { facts, allocation, errors, active, reported }, options)
@@ -107,18 +111,18 @@ interface ExplainContext {
   readonly facts: ClusterFacts
   readonly allocation: AllocationSimulator
   readonly errors: readonly ValidationError[]
-  readonly active: ActiveConfiguration
-  readonly reported: ReportedStatus
+  readonly active: ActiveSpeakerConfiguration
+  readonly reported: SpeakerReportedStatus
 }
 
 function explainOne(
   service: ServiceFacts,
   { facts, allocation, errors, active, reported }: ExplainContext,
-  options: ExplainOptions,
+  options: ExplainServiceOptions,
 ): ServiceExplanation {
   const { key } = service
   const addresses = listServiceAddresses({ service })
-  const pool = service.annotations[poolAnnotation]
+  const pool = service.annotations[allocatedFromPoolAnnotation]
   return omitUndefined({
     service: key,
     addresses,
@@ -154,7 +158,7 @@ function describeRequest(service: ServiceFacts): readonly string[] {
   const { type, loadBalancerClass, clusterIPs, ipFamilyPolicy, ipFamilies, externalTrafficPolicy } = service
   const requested = parseRequestedAddresses(service)
   const pool = getRequestedPool(service)
-  const { sharing, ports } = getSharingConstraints(service)
+  const { sharing, ports } = getAddressSharingConstraints(service)
   return [
     `type ${type}${loadBalancerClass === undefined ? "" : `, class ${loadBalancerClass}`}`,
     `${ipFamilyPolicy || "SingleStack"} ${ipFamilies.join(", ")}, cluster IPs ${clusterIPs.join(", ") || "none"}`,
@@ -171,7 +175,7 @@ function describeRequest(service: ServiceFacts): readonly string[] {
 function explainAllocation(
   service: ServiceFacts,
   allocation: AllocationSimulator,
-  { loadBalancerClass }: ExplainOptions,
+  { loadBalancerClass }: ExplainServiceOptions,
 ): ServiceExplanation["allocation"] {
   const { pools } = allocation
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
@@ -235,9 +239,9 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
 function explainAnnouncements(
   service: ServiceFacts,
   facts: ClusterFacts,
-  active: ActiveConfiguration,
-  reported: ReportedStatus,
-  { loadBalancerClass, live }: ExplainOptions,
+  active: ActiveSpeakerConfiguration,
+  reported: SpeakerReportedStatus,
+  { loadBalancerClass, live }: ExplainServiceOptions,
 ): ServiceExplanation["announcements"] {
   const { nodes, speakers, endpoints } = facts
   const { layer2, bgp, verdicts } = predictAnnouncements(
@@ -257,10 +261,10 @@ function explainAnnouncements(
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
-    order: listCandidates(decided),
+    order: listElectionCandidates(decided),
     election,
     nodes: [
-      ...[...verdicts].map(([node, verdict]): NodeExplanation => {
+      ...[...verdicts].map(([node, verdict]): NodeAnnouncementExplanation => {
         const isLeader = node === layer2?.node
         const own = bgp.filter((route) => route.node === node)
         const down = own.length === 0 ? [] : listDownSessions(reported, node, own)
@@ -279,7 +283,7 @@ function explainAnnouncements(
           },
         }
       }),
-      ...unevaluated.map((node): NodeExplanation => {
+      ...unevaluated.map((node): NodeAnnouncementExplanation => {
         const reasons = [
           active.snapshots.has(node)
             ? "no speaker Pod runs on this node"
@@ -293,16 +297,18 @@ function explainAnnouncements(
 
 /** Returns the node's BGP sessions that should advertise these routes but are not established. */
 const listDownSessions = (
-  { sessions }: ReportedStatus,
+  { sessions }: SpeakerReportedStatus,
   node: string,
   routes: readonly { readonly peers: readonly string[] }[],
-): readonly ReportedSession[] =>
+): readonly ReportedBgpSession[] =>
   sessions.filter(
     (session) =>
-      session.node === node && !isSessionUp(session.state) && routes.some(({ peers }) => peers.includes(session.peer)),
+      session.node === node &&
+      !isBgpSessionEstablished(session.state) &&
+      routes.some(({ peers }) => peers.includes(session.peer)),
   )
 
-const describeDownSession = ({ peer, state, lastError }: ReportedSession): string =>
+const describeDownSession = ({ peer, state, lastError }: ReportedBgpSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
 /**
@@ -310,19 +316,19 @@ const describeDownSession = ({ peer, state, lastError }: ReportedSession): strin
  * nodes.
  */
 function describeLayer2Reasons(
-  verdict: ServiceVerdict,
+  verdict: AnnouncementVerdict,
   isLeader: boolean,
   leader: string | undefined,
 ): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
   const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
   return isLeader || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
 }
 
-function describeBgpReasons(verdict: ServiceVerdict, peers: number): readonly string[] {
-  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeServiceReason)
+function describeBgpReasons(verdict: AnnouncementVerdict, peers: number): readonly string[] {
+  if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
   const { decision, reasons } = verdict.decision.bgp
   if (decision.kind === "withhold") return reasons.map(describeBgpReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]

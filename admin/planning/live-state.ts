@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { ServiceVerdict } from "../../decisions/announcement/service.ts"
+import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
@@ -8,7 +8,7 @@ export interface LiveSpeakerState {
    * Returns a speaker's decision on announcing a Service, or undefined if the speaker was not queried or does not know the
    * Service.
    */
-  readonly getVerdict: (node: string, service: ServiceKey) => ServiceVerdict | undefined
+  readonly getVerdict: (node: string, service: ServiceKey) => AnnouncementVerdict | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined
   /** The live gossip members. Undefined without gossip. */
@@ -16,7 +16,7 @@ export interface LiveSpeakerState {
 }
 
 /** Indexes speaker statuses by node. Returns undefined if there are none. */
-export function collectLiveState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
+export function buildLiveSpeakerState(statuses: readonly SpeakerStatus[]): LiveSpeakerState | undefined {
   if (statuses.length === 0) return undefined
   const byNode = new Map(
     statuses.map(({ node, services, sessions }) => [

@@ -1,60 +1,66 @@
 import { describeAllocationReason } from "../../decisions/allocation/reasons.ts"
-import { poolAnnotation } from "../../decisions/allocation/request.ts"
+import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { applyManifest, isSameObject } from "../manifests/apply.ts"
-import { checkNamespace, checkObject } from "../manifests/check-object.ts"
+import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
+import { checkResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
 import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
-import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type ObjectSet } from "../manifests/objects.ts"
+import {
+  getObjectId,
+  formatObjectId,
+  isMetalLBResource,
+  toObjectKey,
+  type KubernetesObjectMap,
+} from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
 import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
 import {
   predictAnnouncements,
-  type ActiveConfiguration,
+  type ActiveSpeakerConfiguration,
   compileActiveConfiguration,
   noAnnouncements,
-  type SpeakerContext,
+  type AnnouncementPredictionContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 
 /** The settings of the Troupe installation that `troupe plan` simulates. */
-export interface PlanOptions {
+export interface ManifestPlanOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly loadBalancerClass: string
 }
 
 /** The result of `troupe plan`. */
-export interface Plan {
+export interface ManifestChangePlan {
   /** True if the API server would accept every object, and the resulting configuration is valid. */
   readonly valid: boolean
-  readonly objects: readonly ObjectChange[]
-  readonly errors: readonly PlanError[]
+  readonly objects: readonly PlannedObjectChange[]
+  readonly errors: readonly ManifestPlanError[]
   /** Services that change, in key order. */
-  readonly services: readonly ServiceChange[]
+  readonly services: readonly PlannedServiceChange[]
   /** Number of managed Services that do not change. */
   readonly unchanged: number
   readonly notes: readonly string[]
 }
 
-export interface ObjectChange {
+export interface PlannedObjectChange {
   readonly object: string
   readonly change: "create" | "change" | "none" | "refused"
 }
 
-export interface PlanError {
+export interface ManifestPlanError {
   readonly object: string
   readonly field?: string
   readonly text: string
 }
 
 /** The predicted changes to the addresses and announcements of one Service. */
-export interface ServiceChange {
+export interface PlannedServiceChange {
   readonly service: ServiceKey
   readonly addresses: {
     readonly before: readonly string[]
@@ -67,7 +73,11 @@ export interface ServiceChange {
 }
 
 /** Predicts the changes that applying `manifests` to the `present` objects would cause. Does no I/O. */
-export function planChanges(present: ObjectSet, manifests: readonly Manifest[], options: PlanOptions): Plan {
+export function planManifestChanges(
+  present: KubernetesObjectMap,
+  manifests: readonly Manifest[],
+  options: ManifestPlanOptions,
+): ManifestChangePlan {
   const { installNamespace } = options
   const current = buildClusterFacts(present, installNamespace)
   const allocation = new AllocationSimulator({ ...options, namespace: installNamespace, objects: present })
@@ -95,7 +105,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
     ...applying.errors,
     ...[...after.errors, ...refused]
       .map(({ object, field, text, other }) =>
-        omitUndefined<PlanError>({
+        omitUndefined<ManifestPlanError>({
           object: formatObjectId({ ...object, namespace: installNamespace }),
           field,
           text:
@@ -109,7 +119,7 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
   const compare = createComparer(current, before, planned, after, allocation, reconciles, options)
   const keys = [...new Set([...current.services.keys(), ...planned.services.keys()])].sort()
   const changes = keys.flatMap((key) => compare(key) ?? [])
-  const startsToWait = ({ service, addresses }: ServiceChange) =>
+  const startsToWait = ({ service, addresses }: PlannedServiceChange) =>
     addresses.after.length === 0 && isLoadBalancer(planned, service) && !isLoadBalancer(current, service)
   const moving = changes
     .filter((change) => isChange(change) || startsToWait(change))
@@ -138,32 +148,39 @@ export function planChanges(present: ObjectSet, manifests: readonly Manifest[], 
 }
 
 interface AppliedManifests {
-  readonly objects: ObjectSet
+  readonly objects: KubernetesObjectMap
   /** The objects as they are after each manifest is applied, in the order of application. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
-  readonly changes: readonly ObjectChange[]
-  readonly errors: readonly PlanError[]
+  readonly changes: readonly PlannedObjectChange[]
+  readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
   /** Returns the configuration as it is after the manifests have been applied up to and including the object `key`. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
-function applyAll(present: ObjectSet, manifests: readonly Manifest[], installNamespace: string): AppliedManifests {
+function applyAll(
+  present: KubernetesObjectMap,
+  manifests: readonly Manifest[],
+  installNamespace: string,
+): AppliedManifests {
   const { families, isCertain } = inferClusterFamilies(present)
   const objects = new Map(present)
   const steps: { key: string; object: JsonObject }[] = []
-  const changes: ObjectChange[] = []
-  const errors: PlanError[] = []
+  const changes: PlannedObjectChange[] = []
+  const errors: ManifestPlanError[] = []
   const notes: string[] = []
   for (const { object: manifest } of manifests) {
     const id = getObjectId(manifest, installNamespace)
     const key = toObjectKey(id)
     const existing = objects.get(key)
-    const schemaErrors = [...checkObject(manifest).errors, ...checkNamespace(manifest, installNamespace)]
+    const schemaErrors = [
+      ...validateMetallbResource(manifest).errors,
+      ...checkResourceNamespace(manifest, installNamespace),
+    ]
     for (const { path, text } of schemaErrors)
       errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
-    const next = applyDefaults(applyManifest(existing, manifest), families, existing)
-    const isUnchanged = existing !== undefined && isSameObject(applyDefaults(existing, families), next)
+    const next = applyDefaults(simulateKubectlApply(existing, manifest), families, existing)
+    const isUnchanged = existing !== undefined && hasSameObjectContent(applyDefaults(existing, families), next)
     const change =
       schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
     changes.push({ object: formatObjectId(id), change })
@@ -205,8 +222,9 @@ function applyService(
       continue
     }
     const { ingress, conditions = facts.conditions } = current
-    const pool = current.annotations[poolAnnotation]
-    const annotations = pool === undefined ? facts.annotations : { ...facts.annotations, [poolAnnotation]: pool }
+    const pool = current.annotations[allocatedFromPoolAnnotation]
+    const annotations =
+      pool === undefined ? facts.annotations : { ...facts.annotations, [allocatedFromPoolAnnotation]: pool }
     allocation.updateService(omitUndefined({ ...facts, ingress, conditions, annotations }))
   }
 }
@@ -214,15 +232,15 @@ function applyService(
 /** Returns a function that compares a Service before and after. It returns undefined for an unmanaged Service. */
 function createComparer(
   current: ClusterFacts,
-  before: ActiveConfiguration,
+  before: ActiveSpeakerConfiguration,
   planned: ClusterFacts,
-  after: ActiveConfiguration,
+  after: ActiveSpeakerConfiguration,
   allocation: AllocationSimulator,
   reconciles: readonly SimulatedReconcile[],
-  { loadBalancerClass }: PlanOptions,
-): (key: ServiceKey) => ServiceChange | undefined {
+  { loadBalancerClass }: ManifestPlanOptions,
+): (key: ServiceKey) => PlannedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
-  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): SpeakerContext => ({
+  const toSpeakerContext = ({ nodes, speakers }: ClusterFacts): AnnouncementPredictionContext => ({
     nodes,
     speakers,
     loadBalancerClass,
@@ -231,8 +249,8 @@ function createComparer(
   const predict = (
     facts: ServiceFacts | undefined,
     endpoints: EndpointFacts | undefined,
-    active: ActiveConfiguration,
-    at: SpeakerContext,
+    active: ActiveSpeakerConfiguration,
+    at: AnnouncementPredictionContext,
   ) => (facts === undefined ? noAnnouncements : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
@@ -247,7 +265,7 @@ function createComparer(
     const endpoints = assumesEndpoints ? assumeEndpointsOnAllNodes(key, planned) : planned.endpoints.get(key)
     const old: ServiceAnnouncers = predict(previous, current.endpoints.get(key), before, contextBefore)
     const next: ServiceAnnouncers = predict(facts, endpoints, after, contextAfter)
-    const pool = facts?.annotations[poolAnnotation]
+    const pool = facts?.annotations[allocatedFromPoolAnnotation]
     const addresses = listAddresses(facts)
     return omitUndefined({
       service: key,
@@ -284,10 +302,10 @@ function assumeEndpointsOnAllNodes(key: ServiceKey, { nodes }: ClusterFacts): En
 const isLoadBalancer = ({ services }: ClusterFacts, key: ServiceKey): boolean =>
   services.get(key)?.type === "LoadBalancer"
 
-const isChange = ({ addresses: { before, after }, announcements }: ServiceChange): boolean =>
+const isChange = ({ addresses: { before, after }, announcements }: PlannedServiceChange): boolean =>
   before.length !== after.length || before.some((ip, i) => ip !== after[i]) || announcements.changes
 
-const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceChange =>
+const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): PlannedServiceChange =>
   due.has(change.service)
     ? {
         ...change,
@@ -300,11 +318,11 @@ const withDue = (change: ServiceChange, due: ReadonlySet<ServiceKey>): ServiceCh
  * together.
  */
 function findOrderDependence(
-  objects: ObjectSet,
+  objects: KubernetesObjectMap,
   current: ClusterFacts,
   applying: AppliedManifests,
   stepwise: AllocationSimulator,
-  options: PlanOptions,
+  options: ManifestPlanOptions,
 ): readonly string[] {
   const last = applying.steps.findLast(({ object }) => object["kind"] !== "Service")
   if (applying.steps.length < 2) return []

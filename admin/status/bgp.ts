@@ -1,31 +1,36 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
-import type { NegotiatedReport, MessageCounts, RoutesReport, SessionReport } from "../../actors/session/messages.ts"
-import type { Family } from "../../protocols/ip.ts"
+import type {
+  NegotiatedParametersReport,
+  BgpMessageCounts,
+  AdvertisedRoutesReport,
+  BgpSessionReport,
+} from "../../actors/session/messages.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 import { formatElapsed } from "../../common/elapsed.ts"
 import { formatTable } from "../table.ts"
 
 /** One BGP session of one speaker, with its BFD sessions and routes. */
-export interface SessionView {
+export interface SpeakerBgpSession {
   readonly node: string
-  readonly session: SessionReport
+  readonly session: BgpSessionReport
   /** The BFD sessions to this peer. */
   readonly bfd: readonly BfdSessionReport[]
   /** The routes of the session. They are present only with `--routes`. */
-  readonly routes?: RoutesReport
+  readonly routes?: AdvertisedRoutesReport
 }
 
 /** Returns the BGP sessions of a speaker, sorted by peer name. */
-export const listSessionViews = ({ node, sessions, bfd }: SpeakerStatus): readonly SessionView[] =>
+export const listSpeakerBgpSessions = ({ node, sessions, bfd }: SpeakerStatus): readonly SpeakerBgpSession[] =>
   [...sessions]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map((session) => ({ node, session, bfd: bfd.filter((report) => monitorsPeer(report, session)) }))
 
-const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: SessionReport): boolean =>
+const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: BgpSessionReport): boolean =>
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
 /** Formats a table of sessions, followed by their last errors. */
-export function describeSessions(views: readonly SessionView[], nowMs: number): string {
+export function describeBgpSessions(views: readonly SpeakerBgpSession[], nowMs: number): string {
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
   const rows = views.map(({ node, session, bfd }) => [
     node,
@@ -47,7 +52,7 @@ const formatHostPort = ({ address, port }: { readonly address: string; readonly 
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`
 
 /** Formats the details of one session. */
-export function describeSession({ node, session, bfd, routes }: SessionView, nowMs: number): string {
+export function describeBgpSession({ node, session, bfd, routes }: SpeakerBgpSession, nowMs: number): string {
   const { name, state, sinceMs } = session
   const lines = [`${name} on ${node}: ${state} for ${formatElapsed(nowMs - sinceMs)}, since ${formatTime(sinceMs)}`, ""]
   const items = [
@@ -78,7 +83,7 @@ export function describeSession({ node, session, bfd, routes }: SessionView, now
 const formatTime = (ms: number): string => new Date(ms).toISOString()
 const formatCount = (count: number): string => (count === 1 ? "once" : `${count} times`)
 
-function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport): string[][] {
+function describePeer({ transport, myASN, peerASN, negotiated }: BgpSessionReport): string[][] {
   const { local, remote, authentication, ttlSecurityHops, interface: device, vrf } = transport
   const signed = { none: "no authentication", md5: "signed with TCP MD5", ao: "signed with TCP-AO" }[authentication]
   const ttl = ttlSecurityHops === undefined ? "no TTL security" : `TTL security within ${ttlSecurityHops} hops`
@@ -93,7 +98,7 @@ function describePeer({ transport, myASN, peerASN, negotiated }: SessionReport):
   ]
 }
 
-function describeImport({ imported }: SessionReport): string[][] {
+function describeImport({ imported }: BgpSessionReport): string[][] {
   if (imported === undefined) return []
   const { accepted, maximum, surplus, rejected } = imported
   const left = Object.entries(rejected).filter(([, count]) => count > 0)
@@ -104,13 +109,13 @@ function describeImport({ imported }: SessionReport): string[][] {
   ]
 }
 
-function describeLastNotification({ lastNotification }: SessionReport): string[][] {
+function describeLastNotification({ lastNotification }: BgpSessionReport): string[][] {
   if (lastNotification === undefined) return []
   const { direction, text, code, subcode, atMs } = lastNotification
   return [["last NOTIFICATION", `${direction} ${formatTime(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
-function describeNegotiated(negotiated: NegotiatedReport): string[][] {
+function describeNegotiated(negotiated: NegotiatedParametersReport): string[][] {
   const { holdSeconds, keepaliveSeconds, families, restart } = negotiated
   const timers =
     holdSeconds === 0
@@ -135,10 +140,10 @@ function describeNegotiated(negotiated: NegotiatedReport): string[][] {
 
 const formatYesNo = (value: boolean): string => (value ? "yes" : "no")
 const round = (seconds: number): string => String(Math.round(seconds * 10) / 10)
-const formatFamily = (family: Family): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
+const formatFamily = (family: IpFamily): string => (family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast")
 
 /** Returns one table row for each BGP capability. `label` appears only in the first row. */
-const describeCapabilities = (label: string, capabilities: SessionReport["offered"] = []): string[][] =>
+const describeCapabilities = (label: string, capabilities: BgpSessionReport["offered"] = []): string[][] =>
   capabilities.map(({ text }, i) => [i === 0 ? label : "", text])
 
 function describeBfd(
@@ -150,8 +155,8 @@ function describeBfd(
   return `${state} for ${formatElapsed(nowMs - sinceMs)} (${diagnostic}), ${every}, ${key}`
 }
 
-function formatMessageCounts({ sent, received }: NonNullable<SessionReport["messages"]>): string {
-  const rows: readonly (readonly [string, keyof MessageCounts])[] = [
+function formatMessageCounts({ sent, received }: NonNullable<BgpSessionReport["messages"]>): string {
+  const rows: readonly (readonly [string, keyof BgpMessageCounts])[] = [
     ["OPEN", "opens"],
     ["UPDATE", "updates"],
     ["KEEPALIVE", "keepalives"],
@@ -165,8 +170,8 @@ function formatMessageCounts({ sent, received }: NonNullable<SessionReport["mess
   ])
 }
 
-function describeRoutes({ groups, refused, nextHops }: RoutesReport): string[] {
-  const hops = Object.entries(nextHops).map(([family, hop]) => `${formatFamily(family as Family)} by ${hop}`)
+function describeRoutes({ groups, refused, nextHops }: AdvertisedRoutesReport): string[] {
+  const hops = Object.entries(nextHops).map(([family, hop]) => `${formatFamily(family as IpFamily)} by ${hop}`)
   const lines = [`  routes${hops.length === 0 ? "" : `, ${hops.join(", ")}`}`]
   for (const { localPref, communities, med, prepend, sent, waiting } of groups) {
     const attributes = [

@@ -3,7 +3,7 @@ import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { formatList } from "../../diagnosis/text.ts"
 
 /** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
-export function checkSpeakers(
+export function checkSpeakerHealth(
   statuses: readonly SpeakerStatus[],
   silent: Iterable<string> = [],
 ): readonly CheckOutcome[] {
@@ -26,7 +26,7 @@ export function checkSpeakers(
 }
 
 /** Lists the other speakers that are suspect or dead in this speaker's gossip view. */
-export const listLostMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
+export const listSuspectOrDeadMembers = ({ gossip }: SpeakerStatus): readonly string[] =>
   typeof gossip === "string"
     ? []
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
@@ -36,7 +36,7 @@ const formatState = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, 
 
 function listProblems(status: SpeakerStatus): readonly string[] {
   const { connection, configuration, missingToJoin, ineligibleReason, sessions, bfd, witness, problem } = status
-  const lost = listLostMembers(status)
+  const lost = listSuspectOrDeadMembers(status)
   return [
     connection?.connected === false && `The API server is unreachable (${connection.reason})`,
     ...configuration.errors.map((text) => `The configuration is invalid (${text})`),

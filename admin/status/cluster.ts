@@ -3,9 +3,9 @@ import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { GatheredClusterState } from "../diagnose/gather.ts"
-import { buildDiagnosisIndex } from "../diagnose/diagnosis-index.ts"
-import { formatFailureLines } from "../diagnose/text.ts"
-import { checkSpeakers } from "./checks.ts"
+import { buildDiagnosisInputIndex } from "../diagnose/diagnosis-index.ts"
+import { formatDiagnosisFailures } from "../diagnose/text.ts"
+import { checkSpeakerHealth } from "./checks.ts"
 
 const controllerChecks = {
   runs: { result: "passed", message: "a controller is running" },
@@ -17,19 +17,19 @@ const controllerChecks = {
  * Checks the health of the Services, the configuration, the controller and the speakers. The returned `scope` lists what was
  * checked, for the summary line.
  */
-export function checkCluster(gathered: GatheredClusterState): {
+export function checkClusterHealth(gathered: GatheredClusterState): {
   readonly scope: string
   readonly checks: readonly CheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
-  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisIndex(gathered)
+  const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisInputIndex(gathered)
   const diagnoses = services
     .flatMap((key) => getInput(key) ?? [])
     .map(diagnose)
     .filter(({ state }) => state !== "unmanaged")
   const isReportedBySpeakers = statuses.some(({ configuration }) => configuration.errors.length > 0)
   const failures = [
-    ...formatFailureLines(diagnoses),
+    ...formatDiagnosisFailures(diagnoses),
     ...(isReportedBySpeakers ? [] : configurationErrors.map((error) => `the configuration is invalid (${error})`)),
     ...(gossipPartitions.length === 0 ? [] : [describeGossipPartitions(gossipPartitions)]),
     ...missing,
@@ -39,7 +39,7 @@ export function checkCluster(gathered: GatheredClusterState): {
     checks: [
       ...failures.map((message): CheckOutcome => ({ result: "failed", message })),
       controllerChecks[controller],
-      ...checkSpeakers(statuses, unreachable === undefined ? silent.values() : [unreachable]),
+      ...checkSpeakerHealth(statuses, unreachable === undefined ? silent.values() : [unreachable]),
     ],
   }
 }

@@ -3,7 +3,7 @@ import { describeIneligibleReason } from "../../decisions/announcement/node-elig
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
-export function describeDrain({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
+export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
   const reason = ineligibleReason === undefined ? "it is not drained" : describeIneligibleReason(ineligibleReason)
   const rows = services.map((drained) => [

@@ -1,8 +1,8 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
-import type { ElectionPoliciesStatus, SpeakerStatus, WitnessStatus } from "../../actors/announcer/messages.ts"
+import type { ElectionPoliciesStatus, SpeakerStatus, SplitBrainWitnessStatus } from "../../actors/announcer/messages.ts"
 import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable } from "../table.ts"
 
 /** The layer 2 state of one Service, merged from all speakers. */
@@ -18,7 +18,7 @@ interface Layer2ServiceState {
 }
 
 /** Formats a table of layer 2 addresses, followed by the reasons for unannounced ones. Omits Services that use BGP only. */
-export function describeLayer2(statuses: readonly SpeakerStatus[]): string {
+export function describeLayer2Status(statuses: readonly SpeakerStatus[]): string {
   const byBgp = new Set(
     statuses.flatMap(({ services }) => services.flatMap(({ key, bgp }) => (bgp.announced ? key : []))),
   )
@@ -41,7 +41,8 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
       const nodes = announcing.length > 0 ? announcing.map(({ node }) => node) : [...new Set(leaders)]
       const { interfaces } = announcing[0]?.service.layer2 ?? {}
       const order =
-        views.map((view) => listCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ?? []
+        views.map((view) => listElectionCandidates(view.service.verdict)).find((candidates) => candidates.length > 0) ??
+        []
       return {
         service,
         ips: views[0]?.service.ips ?? [],
@@ -55,7 +56,7 @@ function mergeLayer2States(statuses: readonly SpeakerStatus[]): readonly Layer2S
 }
 
 /** Formats the status of one speaker. */
-export function describeSpeaker(status: SpeakerStatus): string {
+export function describeSpeakerStatus(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded
     ? configuration.stale
@@ -95,7 +96,7 @@ function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): st
   return `policies are active; this node claims ${claims} addresses under the sticky policy`
 }
 
-function describeWitness({ displayUrl, up, claims, conflicts, yielded }: WitnessStatus): string {
+function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {
   if (up !== true) return `${displayUrl} ${up === undefined ? "has not answered yet" : "does not answer"}`
   const also = conflicts.map(({ ip, node }) => `${ip} announced by ${node} too`)
   return [`${claims} addresses claimed at ${displayUrl}`, ...also, ...yielded.map((ip) => `${ip} yielded`)].join("; ")

@@ -1,4 +1,4 @@
-import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
+import type { SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { fetchSpeakerStatus } from "../connect/debug-client.ts"
@@ -16,7 +16,7 @@ const batchSize = 16
 /** Reads the status of each speaker. The answers are in the order of `speakers`. */
 export async function readSpeakerStatuses(
   speakers: readonly Daemon[],
-  getQuery?: (daemon: Daemon) => StatusQuery | undefined,
+  getQuery?: (daemon: Daemon) => SpeakerStatusQuery | undefined,
 ): Promise<SpeakerStatuses> {
   const answers: SpeakerStatuses["answers"][number][] = []
   const silent = new Map<string, string>()

@@ -14,7 +14,7 @@ interface SessionStateFields {
 }
 
 /** Reads the status of a BGPSessionState object. Missing fields are empty. */
-export function parseSessionState(object: JsonObject): SessionStateFields {
+export function parseBgpSessionState(object: JsonObject): SessionStateFields {
   const status = getObjectAt(object, "status")
   const readField = (field: keyof SessionStateFields): string => asString(status[field])
   return {
@@ -29,18 +29,20 @@ export function parseSessionState(object: JsonObject): SessionStateFields {
 }
 
 /** Formats a table of BGPSessionState objects, followed by their last errors. */
-export function describeSessionStates(states: readonly SessionStateFields[], nowMs: number): string {
+export function describeBgpSessionStates(states: readonly SessionStateFields[], nowMs: number): string {
   const sorted = [...states].sort((a, b) => (`${a.node} ${a.peerName}` < `${b.node} ${b.peerName}` ? -1 : 1))
   const rows = sorted.map(({ node, peerName, peer, bgpStatus, bfdStatus, establishedSince }) => {
     const sinceMs = Date.parse(establishedSince)
     return [node, peerName, peer, bgpStatus, Number.isNaN(sinceMs) ? "-" : formatElapsed(nowMs - sinceMs), bfdStatus]
   })
   const errors = sorted.flatMap(({ node, peerName, bgpStatus, lastError }) =>
-    lastError === "" ? [] : [`${peerName} on ${node}${isSessionUp(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
+    lastError === ""
+      ? []
+      : [`${peerName} on ${node}${isBgpSessionEstablished(bgpStatus) ? " (resolved)" : ""}: ${lastError}`],
   )
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "BFD"]
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")
 }
 
 /** Returns true if the `bgpStatus` of a BGPSessionState is Established. */
-export const isSessionUp = (bgpStatus: string): boolean => bgpStatus === "Established"
+export const isBgpSessionEstablished = (bgpStatus: string): boolean => bgpStatus === "Established"

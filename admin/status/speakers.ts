@@ -6,7 +6,7 @@ import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the verdict of `troupe status`. `scope` names what was checked. */
-export function describeSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
+export function describeCheckSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
   const formatSection = (title: string, messages: readonly string[]) =>
@@ -18,7 +18,7 @@ export function describeSummary({ state, failed, unknown }: CheckSummary, scope:
 }
 
 /** Formats a table with one row for each speaker, followed by the nodes that may not announce. */
-export function describeSpeakers(statuses: readonly SpeakerStatus[]): string {
+export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status
     const up = sessions.filter(({ state }) => state === "established").length

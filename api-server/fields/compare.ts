@@ -1,16 +1,16 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { isJsonEqual, getField, isObject } from "../object.ts"
-import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import { isJsonEqual, getOwnProperty, isObject } from "../object.ts"
+import { getFieldSchema, toKeyedItemPathElement, getFieldMergeStrategy, toSetItemPathElement } from "../schema/shape.ts"
 import { FieldSet } from "./set.ts"
 
-export interface FieldChanges {
+export interface ChangedFieldSets {
   readonly added: FieldSet
   readonly removed: FieldSet
   readonly modified: FieldSet
 }
 
 /** Returns the fields that were added, removed or modified. An added map or list is itself included. */
-export function compareFields(schema: OpenApiSchema | undefined, old: unknown, now: unknown): FieldChanges {
+export function findChangedFields(schema: OpenApiSchema | undefined, old: unknown, now: unknown): ChangedFieldSets {
   const result = { added: new FieldSet(), removed: new FieldSet(), modified: new FieldSet() }
   walk(schema, old, now, [], result)
   return result
@@ -21,7 +21,7 @@ function walk(
   old: unknown,
   now: unknown,
   path: readonly string[],
-  out: FieldChanges,
+  out: ChangedFieldSets,
 ): void {
   if (old === undefined || old === null) {
     if (now !== undefined && now !== null) insertAll(schema, now, path, out.added)
@@ -31,8 +31,8 @@ function walk(
     insertAll(schema, old, path, out.removed)
     return
   }
-  const shape = getMergeShape(schema, now)
-  if (shape !== getMergeShape(schema, old) || shape === "atomic") {
+  const shape = getFieldMergeStrategy(schema, now)
+  if (shape !== getFieldMergeStrategy(schema, old) || shape === "atomic") {
     if (!isJsonEqual(old, now)) out.modified.insert(path)
     return
   }
@@ -78,15 +78,15 @@ export interface ChildField {
  */
 export function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, ChildField> {
   const parts = new Map<string, ChildField>()
-  const shape = getMergeShape(schema, value)
+  const shape = getFieldMergeStrategy(schema, value)
   if (shape === "map" && isObject(value)) {
     for (const key of Object.keys(value))
-      parts.set(`f:${key}`, { value: getField(value, key), schema: getFieldSchema(schema, key) })
+      parts.set(`f:${key}`, { value: getOwnProperty(value, key), schema: getFieldSchema(schema, key) })
   } else if (shape === "set" && Array.isArray(value)) {
-    for (const item of value) parts.set(toValuePathElement(item), { value: item, schema: schema?.items })
+    for (const item of value) parts.set(toSetItemPathElement(item), { value: item, schema: schema?.items })
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
-      if (isObject(item)) parts.set(toItemPathElement(schema, item), { value: item, schema: schema?.items })
+      if (isObject(item)) parts.set(toKeyedItemPathElement(schema, item), { value: item, schema: schema?.items })
   }
   return parts
 }

@@ -2,8 +2,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
-import { computeAppliedFields, compareFields } from "./compare.ts"
-import { mergeAppliedFields, removeFields } from "./merge.ts"
+import { computeAppliedFields, findChangedFields } from "./compare.ts"
+import { mergeAppliedFields, removeNoLongerAppliedFields } from "./merge.ts"
 import { FieldSet } from "./set.ts"
 
 // Field ownership (`metadata.managedFields`) and server-side apply.
@@ -58,7 +58,7 @@ export function updateManagedFields(old: KubeObject, now: KubeObject, write: Fie
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)
-  const changes = compareFields(write.schema, withoutManagedFields(old), withoutManagedFields(now))
+  const changes = findChangedFields(write.schema, withoutManagedFields(old), withoutManagedFields(now))
   const taken = selectOwnable(changes.added.union(changes.modified), write)
   const removed = selectOwnable(changes.removed, write)
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
@@ -104,9 +104,9 @@ export function serverSideApply(
   let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
     const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
-    merged = removeFields(write.schema, merged, before.fields.difference(owned), owned)
+    merged = removeNoLongerAppliedFields(write.schema, merged, before.fields.difference(owned), owned)
   }
-  const changes = compareFields(write.schema, base, merged)
+  const changes = findChangedFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)
   const clashes = new Map<Manager, FieldSet>()
   for (const [other, manager] of managers) {

@@ -1,17 +1,17 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, getField, isObject, type JsonObject, setField } from "../object.ts"
-import { getFieldSchema, toItemPathElement, getMergeShape, toValuePathElement } from "../schema/shape.ts"
+import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
+import { getFieldSchema, toKeyedItemPathElement, getFieldMergeStrategy, toSetItemPathElement } from "../schema/shape.ts"
 import type { FieldSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
 export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
   if (live === undefined || live === null) return cloneJson(applied)
-  const shape = getMergeShape(schema, applied)
-  if (shape === "atomic" || shape !== getMergeShape(schema, live)) return cloneJson(applied)
+  const shape = getFieldMergeStrategy(schema, applied)
+  if (shape === "atomic" || shape !== getFieldMergeStrategy(schema, live)) return cloneJson(applied)
   if (shape === "map" && isObject(live) && isObject(applied)) {
     const result: JsonObject = cloneJson(live)
     for (const [key, value] of Object.entries(applied)) {
-      setField(result, key, mergeAppliedFields(getFieldSchema(schema, key), getField(live, key), value))
+      setOwnProperty(result, key, mergeAppliedFields(getFieldSchema(schema, key), getOwnProperty(live, key), value))
     }
     return result
   }
@@ -27,13 +27,13 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 }
 
 /** Removes the fields that a field manager no longer applies (`removed`). A field stays if it contains a field in `kept`. */
-export function removeFields(
+export function removeNoLongerAppliedFields(
   schema: OpenApiSchema | undefined,
   value: unknown,
   removed: FieldSet,
   kept: FieldSet | undefined,
 ): unknown {
-  const shape = getMergeShape(schema, value)
+  const shape = getFieldMergeStrategy(schema, value)
   if (shape === "map" && isObject(value)) {
     const result: JsonObject = {}
     for (const [key, item] of Object.entries(value)) {
@@ -44,7 +44,7 @@ export function removeFields(
         removed.children.get(step),
         kept?.children.get(step),
       )
-      if (left !== undefined) setField(result, key, left)
+      if (left !== undefined) setOwnProperty(result, key, left)
     }
     return result
   }
@@ -66,12 +66,12 @@ function removeFromChild(
   if (removed === undefined) return value
   if (kept === undefined || kept.isEmpty) {
     if (removed.isMember) return undefined
-    const left = removeFields(schema, value, removed, undefined)
+    const left = removeNoLongerAppliedFields(schema, value, removed, undefined)
     const isEmptied = isObject(left) ? Object.keys(left).length === 0 : Array.isArray(left) && left.length === 0
     return isEmptied ? undefined : left
   }
-  return removeFields(schema, value, removed, kept)
+  return removeNoLongerAppliedFields(schema, value, removed, kept)
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isObject(item) ? toItemPathElement(schema, item) : toValuePathElement(item)
+  isObject(item) ? toKeyedItemPathElement(schema, item) : toSetItemPathElement(item)

@@ -1,4 +1,4 @@
-import { type JsonObject, isObject, setField } from "../object.ts"
+import { type JsonObject, isObject, setOwnProperty } from "../object.ts"
 
 /**
  * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is a trie whose steps are `f:name` (a field),
@@ -82,7 +82,7 @@ export class FieldSet {
   toJson(): JsonObject {
     const result: JsonObject = {}
     if (this.isMember && this.children.size > 0) result["."] = {}
-    for (const [step, child] of this.children) setField(result, step, child.toJson())
+    for (const [step, child] of this.children) setOwnProperty(result, step, child.toJson())
     return result
   }
 

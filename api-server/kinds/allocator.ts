@@ -1,9 +1,9 @@
-import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains, type Prefix } from "../../protocols/prefix.ts"
 import { getAtPath, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 
 /** Allocates cluster IPs and node ports. It tracks the values in use by observing the stored Services, so none can leak. */
-export class ServiceAllocator {
+export class ClusterIpAndNodePortAllocator {
   readonly #networks: readonly Prefix[]
   readonly #ports: readonly [number, number]
   readonly #addresses = new Map<string, number>()
@@ -68,7 +68,7 @@ export class ServiceAllocator {
 
   /** Returns a free address of the family, or undefined if there is none. */
   findFreeAddress(family: "IPv4" | "IPv6"): string | undefined {
-    const wanted: Family = family === "IPv4" ? "ipv4" : "ipv6"
+    const wanted: IpFamily = family === "IPv4" ? "ipv4" : "ipv6"
     const network = this.#networks.find((candidate) => candidate.family === wanted)
     if (network === undefined) return undefined
     const first = ipToNumber(network.address)

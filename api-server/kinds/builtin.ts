@@ -1,14 +1,14 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
 import type { JsonObject } from "../object.ts"
-import type { ServiceAllocator } from "./allocator.ts"
+import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
-import { eventRules, eventsGroupRules } from "./events.ts"
+import { coreEventKindRules, eventsK8sIoKindRules } from "./events.ts"
 import type { TableColumn, ServedKind, KindRules } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
-import { createServiceRules } from "./service.ts"
+import { createServiceKindRules } from "./service.ts"
 
 const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 
@@ -46,26 +46,26 @@ function defineGroup(group: string, version: string, isNamespaced: boolean): Row
       isCustom: false,
       schema: details.schema,
       empty: details.empty ?? {},
-      columns: details.columns ?? columns.defaultColumns,
+      columns: details.columns ?? columns.defaultTableColumns,
       rules: details.rules ?? {},
     })
 }
 
 const emptyHalves = { spec: {}, status: {} }
-const status: Details = { subresources: "status", rules: rules.workloadRules, empty: emptyHalves }
+const status: Details = { subresources: "status", rules: rules.workloadKindRules, empty: emptyHalves }
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
 /** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
-export function createBuiltinKinds(allocator: ServiceAllocator): ServedKind[] {
+export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[] {
   return [
     ...createCoreKinds(allocator),
     defineGroup("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
     ...createWorkloadKinds(),
     defineGroup("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
-      schema: schemas.eventsGroupEventSchema,
-      rules: eventsGroupRules,
+      schema: schemas.eventsK8sIoEventSchema,
+      rules: eventsK8sIoKindRules,
       columns: columns.eventColumns,
       storageKey: "/events",
     }),
@@ -76,7 +76,7 @@ export function createBuiltinKinds(allocator: ServiceAllocator): ServedKind[] {
   ]
 }
 
-function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
+function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[] {
   const row = defineGroup("", "v1", true)
   const cluster = defineGroup("", "v1", false)
   return [
@@ -85,7 +85,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
     row("ConfigMap", "configmaps", {
       short: "cm",
       schema: schemas.configMapSchema,
-      rules: rules.configMapRules,
+      rules: rules.configMapKindRules,
       columns: columns.configMapColumns,
     }),
     {
@@ -99,7 +99,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
     row("Event", "events", {
       short: "ev",
       schema: schemas.coreEventSchema,
-      rules: eventRules,
+      rules: coreEventKindRules,
       columns: columns.eventColumns,
     }),
     row("LimitRange", "limitranges", { short: "limits" }),
@@ -108,7 +108,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
       subresources: "finalize status",
       verbs: allVerbs.filter((verb) => verb !== "deletecollection"),
       schema: schemas.namespaceSchema,
-      rules: rules.namespaceRules,
+      rules: rules.namespaceKindRules,
       columns: columns.namespaceColumns,
       empty: emptyHalves,
     }),
@@ -116,7 +116,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
       short: "no",
       subresources: "proxy status",
       schema: schemas.nodeSchema,
-      rules: rules.nodeRules,
+      rules: rules.nodeKindRules,
       columns: columns.nodeColumns,
       empty: { spec: {}, status: rules.emptyNodeStatus },
     }),
@@ -126,7 +126,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
       short: "po",
       categories: "all",
       subresources: "attach binding ephemeralcontainers eviction exec log portforward proxy resize status",
-      rules: rules.podRules,
+      rules: rules.podKindRules,
       columns: columns.podColumns,
       empty: emptyHalves,
     }),
@@ -141,14 +141,14 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
     row("ResourceQuota", "resourcequotas", { ...status, short: "quota" }),
     row("Secret", "secrets", {
       schema: schemas.secretSchema,
-      rules: rules.secretRules,
+      rules: rules.secretKindRules,
       columns: columns.secretColumns,
     }),
     row("ServiceAccount", "serviceaccounts", {
       short: "sa",
       subresources: "token",
       schema: schemas.serviceAccountSchema,
-      rules: rules.serviceAccountRules,
+      rules: rules.serviceAccountKindRules,
       columns: columns.serviceAccountColumns,
     }),
     row("Service", "services", {
@@ -156,7 +156,7 @@ function createCoreKinds(allocator: ServiceAllocator): ServedKind[] {
       categories: "all",
       subresources: "proxy status",
       schema: schemas.serviceSchema,
-      rules: createServiceRules(allocator),
+      rules: createServiceKindRules(allocator),
       columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },
     }),
@@ -206,13 +206,13 @@ function createNetworkKinds(): ServedKind[] {
     cluster("ServiceCIDR", "servicecidrs", status),
     defineGroup("coordination.k8s.io", "v1", true)("Lease", "leases", {
       schema: schemas.leaseSchema,
-      rules: rules.leaseRules,
+      rules: rules.leaseKindRules,
       columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
     defineGroup("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
       schema: schemas.endpointSliceSchema,
-      rules: rules.endpointSliceRules,
+      rules: rules.endpointSliceKindRules,
       columns: columns.endpointSliceColumns,
     }),
   ]
@@ -239,8 +239,8 @@ function createPolicyKinds(): ServedKind[] {
       ...status,
       ...extensions,
       short: "crd crds",
-      rules: rules.definitionRules,
-      columns: columns.definitionColumns,
+      rules: rules.crdKindRules,
+      columns: columns.crdTableColumns,
     }),
     defineGroup("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
       ...status,

@@ -1,11 +1,11 @@
 import { formatAge } from "../duration.ts"
-import { formatValue, getAtPath, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
+import { formatJsonValue, getAtPath, isObject, type KubeObject, getArrayAt, getStringAt } from "../object.ts"
 import type { TableColumn } from "./kind.ts"
 
 // The columns of `kubectl get` for each kind, as kube-apiserver fills them.
 
-export type CellRenderer = TableColumn["cell"]
-export const defineColumn = (name: string, cell: CellRenderer, type = "string", priority = 0): TableColumn => ({
+export type TableCellRenderer = TableColumn["cell"]
+export const defineColumn = (name: string, cell: TableCellRenderer, type = "string", priority = 0): TableColumn => ({
   name,
   type,
   format: "",
@@ -13,12 +13,12 @@ export const defineColumn = (name: string, cell: CellRenderer, type = "string", 
   description: `${name} of the object.`,
   cell,
 })
-export const defineWideColumn = (name: string, cell: CellRenderer, type = "string"): TableColumn =>
+export const defineWideColumn = (name: string, cell: TableCellRenderer, type = "string"): TableColumn =>
   defineColumn(name, cell, type, 1)
-export const orNone = (text: string): string => (text === "" ? "<none>" : text)
+export const formatOrNone = (text: string): string => (text === "" ? "<none>" : text)
 /** Returns a renderer for the string at a path. */
-export const renderString =
-  (...path: readonly (string | number)[]): CellRenderer =>
+export const createStringCellRenderer =
+  (...path: readonly (string | number)[]): TableCellRenderer =>
   (object) =>
     getStringAt(object, ...path)
 
@@ -32,18 +32,18 @@ export const nameColumn: TableColumn = {
 }
 export const ageColumn = defineColumn("Age", (object, nowMs) => formatAge(object.metadata.creationTimestamp, nowMs))
 
-export const defaultColumns: readonly TableColumn[] = [nameColumn, ageColumn]
+export const defaultTableColumns: readonly TableColumn[] = [nameColumn, ageColumn]
 
 export function formatLabels(labels: unknown): string {
   if (!isObject(labels)) return "<none>"
   const parts = Object.keys(labels)
     .sort()
-    .map((key) => `${key}=${formatValue(labels[key])}`)
-  return orNone(parts.join(","))
+    .map((key) => `${key}=${formatJsonValue(labels[key])}`)
+  return formatOrNone(parts.join(","))
 }
 
 function renderExternalAddresses(object: KubeObject): string {
-  const external = getArrayAt(object, "spec", "externalIPs").map(formatValue)
+  const external = getArrayAt(object, "spec", "externalIPs").map(formatJsonValue)
   switch (getStringAt(object, "spec", "type")) {
     case "ExternalName":
       return getStringAt(object, "spec", "externalName")
@@ -56,7 +56,7 @@ function renderExternalAddresses(object: KubeObject): string {
       return all.length === 0 ? "<pending>" : all.join(",")
     }
     default:
-      return orNone(external.join(","))
+      return formatOrNone(external.join(","))
   }
 }
 
@@ -64,15 +64,15 @@ function renderServicePorts(object: KubeObject): string {
   const ports = getArrayAt(object, "spec", "ports").map((port) => {
     const node = getAtPath(port, "nodePort")
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
-    return `${formatValue(getAtPath(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
+    return `${formatJsonValue(getAtPath(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
   })
-  return orNone(ports.join(","))
+  return formatOrNone(ports.join(","))
 }
 
 export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", renderString("spec", "type")),
-  defineColumn("Cluster-IP", (object) => orNone(getStringAt(object, "spec", "clusterIP"))),
+  defineColumn("Type", createStringCellRenderer("spec", "type")),
+  defineColumn("Cluster-IP", (object) => formatOrNone(getStringAt(object, "spec", "clusterIP"))),
   defineColumn("External-IP", renderExternalAddresses),
   defineColumn("Port(s)", renderServicePorts),
   ageColumn,
@@ -93,17 +93,17 @@ function renderNodeRoles(object: KubeObject): string {
     if (key.startsWith(prefix) && key.length > prefix.length) return [key.slice(prefix.length)]
     return key === "kubernetes.io/role" && value !== "" ? [value] : []
   })
-  return orNone([...new Set(roles)].sort().join(","))
+  return formatOrNone([...new Set(roles)].sort().join(","))
 }
 
 const renderNodeAddress =
-  (type: string): CellRenderer =>
+  (type: string): TableCellRenderer =>
   (object) => {
     const entry = getArrayAt(object, "status", "addresses").find((address) => getStringAt(address, "type") === type)
-    return orNone(getStringAt(entry, "address"))
+    return formatOrNone(getStringAt(entry, "address"))
   }
 const renderNodeInfo =
-  (name: string): CellRenderer =>
+  (name: string): TableCellRenderer =>
   (object) =>
     getStringAt(object, "status", "nodeInfo", name) || "<unknown>"
 
@@ -112,7 +112,7 @@ export const nodeColumns: readonly TableColumn[] = [
   defineColumn("Status", renderNodeStatus),
   defineColumn("Roles", renderNodeRoles),
   ageColumn,
-  defineColumn("Version", renderString("status", "nodeInfo", "kubeletVersion")),
+  defineColumn("Version", createStringCellRenderer("status", "nodeInfo", "kubeletVersion")),
   defineWideColumn("Internal-IP", renderNodeAddress("InternalIP")),
   defineWideColumn("External-IP", renderNodeAddress("ExternalIP")),
   defineWideColumn("OS-Image", renderNodeInfo("osImage")),
@@ -127,14 +127,14 @@ function abbreviateList(items: readonly string[]): string {
 
 export const endpointSliceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("AddressType", renderString("addressType")),
+  defineColumn("AddressType", createStringCellRenderer("addressType")),
   defineColumn("Ports", (object) => {
-    const ports = getArrayAt(object, "ports").map((port) => formatValue(getAtPath(port, "port") ?? "*"))
+    const ports = getArrayAt(object, "ports").map((port) => formatJsonValue(getAtPath(port, "port") ?? "*"))
     return abbreviateList(ports)
   }),
   defineColumn("Endpoints", (object) =>
     abbreviateList(
-      getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatValue)),
+      getArrayAt(object, "endpoints").flatMap((endpoint) => getArrayAt(endpoint, "addresses").map(formatJsonValue)),
     ),
   ),
   ageColumn,
@@ -146,7 +146,7 @@ export const endpointsColumns: readonly TableColumn[] = [
     const all = getArrayAt(object, "subsets").flatMap((subset) =>
       getArrayAt(subset, "addresses").flatMap((address) =>
         getArrayAt(subset, "ports").map(
-          (port) => `${getStringAt(address, "ip")}:${formatValue(getAtPath(port, "port"))}`,
+          (port) => `${getStringAt(address, "ip")}:${formatJsonValue(getAtPath(port, "port"))}`,
         ),
       ),
     )
@@ -175,20 +175,20 @@ export const podColumns: readonly TableColumn[] = [
     return String(containers.reduce<number>((sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0), 0))
   }),
   ageColumn,
-  defineWideColumn("IP", (object) => orNone(getStringAt(object, "status", "podIP"))),
-  defineWideColumn("Node", (object) => orNone(getStringAt(object, "spec", "nodeName"))),
-  defineWideColumn("Nominated Node", (object) => orNone(getStringAt(object, "status", "nominatedNodeName"))),
+  defineWideColumn("IP", (object) => formatOrNone(getStringAt(object, "status", "podIP"))),
+  defineWideColumn("Node", (object) => formatOrNone(getStringAt(object, "spec", "nodeName"))),
+  defineWideColumn("Nominated Node", (object) => formatOrNone(getStringAt(object, "status", "nominatedNodeName"))),
   defineWideColumn("Readiness Gates", () => "<none>"),
 ]
 
 export const namespaceColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Status", renderString("status", "phase")),
+  defineColumn("Status", createStringCellRenderer("status", "phase")),
   ageColumn,
 ]
 
 const renderKeyCount =
-  (...fields: readonly string[]): CellRenderer =>
+  (...fields: readonly string[]): TableCellRenderer =>
   (object) =>
     String(fields.reduce((sum, name) => sum + (isObject(object[name]) ? Object.keys(object[name]).length : 0), 0))
 export const configMapColumns: readonly TableColumn[] = [
@@ -198,21 +198,21 @@ export const configMapColumns: readonly TableColumn[] = [
 ]
 export const secretColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Type", renderString("type")),
+  defineColumn("Type", createStringCellRenderer("type")),
   defineColumn("Data", renderKeyCount("data")),
   ageColumn,
 ]
 export const serviceAccountColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Secrets", (object) => formatValue(getArrayAt(object, "secrets").length)),
+  defineColumn("Secrets", (object) => formatJsonValue(getArrayAt(object, "secrets").length)),
   ageColumn,
 ]
 export const leaseColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Holder", renderString("spec", "holderIdentity")),
+  defineColumn("Holder", createStringCellRenderer("spec", "holderIdentity")),
   ageColumn,
 ]
-export const definitionColumns: readonly TableColumn[] = [
+export const crdTableColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Created At", (object) => object.metadata.creationTimestamp ?? ""),
 ]
@@ -224,14 +224,14 @@ function renderLastSeen(object: KubeObject, nowMs: number): string {
 
 export const eventColumns: readonly TableColumn[] = [
   defineColumn("Last Seen", renderLastSeen),
-  defineColumn("Type", renderString("type")),
-  defineColumn("Reason", renderString("reason")),
+  defineColumn("Type", createStringCellRenderer("type")),
+  defineColumn("Reason", createStringCellRenderer("reason")),
   defineColumn("Object", (object) => {
     const kind = getStringAt(object, "involvedObject", "kind").toLowerCase()
     const name = getStringAt(object, "involvedObject", "name")
     return name === "" ? kind : `${kind}/${name}`
   }),
-  defineWideColumn("Subobject", renderString("involvedObject", "fieldPath")),
+  defineWideColumn("Subobject", createStringCellRenderer("involvedObject", "fieldPath")),
   defineWideColumn("Source", (object) => {
     const component = getStringAt(object, "source", "component") || getStringAt(object, "reportingComponent")
     const host = getStringAt(object, "source", "host")
@@ -242,7 +242,7 @@ export const eventColumns: readonly TableColumn[] = [
     formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime"), nowMs),
   ),
   defineWideColumn("Count", (object) =>
-    formatValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),
+    formatJsonValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),
   ),
   { ...defineWideColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
 ]

@@ -1,18 +1,18 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ServedDefinitionVersion, ResourceDefinition, OpenApiSchema } from "../definition.ts"
+import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
 import type { ServedKind, KindRules } from "./kind.ts"
 import { preserveSpecOrStatus } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
-export type VersionConverter = (object: KubeObject, toVersion: string) => KubeObject
+export type ApiVersionConverter = (object: KubeObject, toVersion: string) => KubeObject
 
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: OpenApiSchema = { type: "string" }
 
 /** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
-export function createCustomKinds(definition: ResourceDefinition, convert: VersionConverter | undefined): ServedKind[] {
+export function createKindsFromCrd(definition: ServedCrd, convert: ApiVersionConverter | undefined): ServedKind[] {
   const { versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -21,10 +21,10 @@ export function createCustomKinds(definition: ResourceDefinition, convert: Versi
 }
 
 function createCustomKind(
-  definition: ResourceDefinition,
-  version: ServedDefinitionVersion,
+  definition: ServedCrd,
+  version: ServedCrdVersion,
   storage: string,
-  convert: VersionConverter | undefined,
+  convert: ApiVersionConverter | undefined,
 ): ServedKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`

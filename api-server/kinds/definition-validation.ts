@@ -1,30 +1,32 @@
-import { type StatusCause, formatValue, isObject, type KubeObject } from "../object.ts"
-import { invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { type StatusCause, formatJsonValue, isObject, type KubeObject } from "../object.ts"
+import { invalidValueCause, unsupportedValueCause, requiredFieldCause } from "../status.ts"
 
 /** Returns the validation errors of a CustomResourceDefinition. */
-export function validateDefinition(object: KubeObject): StatusCause[] {
+export function validateCrd(object: KubeObject): StatusCause[] {
   const out: StatusCause[] = []
   const { spec } = object
   const names = spec?.["names"]
   const versions = spec?.["versions"]
-  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(requiredField("spec.group"))
+  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(requiredFieldCause("spec.group"))
   if (spec?.["scope"] !== "Namespaced" && spec?.["scope"] !== "Cluster") {
-    out.push(unsupportedValue("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
+    out.push(unsupportedValueCause("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
   }
   for (const field of ["plural", "kind"]) {
     if (!isObject(names) || typeof names[field] !== "string" || names[field] === "")
-      out.push(requiredField(`spec.names.${field}`))
+      out.push(requiredFieldCause(`spec.names.${field}`))
   }
-  if (!Array.isArray(versions) || versions.length === 0) out.push(requiredField("spec.versions"))
+  if (!Array.isArray(versions) || versions.length === 0) out.push(requiredFieldCause("spec.versions"))
   else if (!versions.every((version) => isObject(version) && typeof version["name"] === "string")) {
-    out.push(requiredField("spec.versions[0].name"))
+    out.push(requiredFieldCause("spec.versions[0].name"))
   } else if (versions.filter((version) => isObject(version) && version["storage"] === true).length !== 1) {
-    out.push(invalidValue("spec.versions", "", "must have exactly one version marked as storage version"))
+    out.push(invalidValueCause("spec.versions", "", "must have exactly one version marked as storage version"))
   }
   if (out.length === 0 && isObject(names)) {
-    const name = `${formatValue(names["plural"])}.${formatValue(spec?.["group"])}`
+    const name = `${formatJsonValue(names["plural"])}.${formatJsonValue(spec?.["group"])}`
     if (object.metadata.name !== name) {
-      out.push(invalidValue("metadata.name", object.metadata.name ?? "", 'must be spec.names.plural+"."+spec.group'))
+      out.push(
+        invalidValueCause("metadata.name", object.metadata.name ?? "", 'must be spec.names.plural+"."+spec.group'),
+      )
     }
   }
   return out

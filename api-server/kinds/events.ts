@@ -1,5 +1,5 @@
 import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
-import { invalidValue } from "../status.ts"
+import { invalidValueCause } from "../status.ts"
 import type { KindRules } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
@@ -30,12 +30,12 @@ function validate(event: KubeObject): StatusCause[] {
   const involvedNamespace = getStringAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
-  return [invalidValue("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
+  return [invalidValueCause("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const eventRules: KindRules = {
+export const coreEventKindRules: KindRules = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const eventRules: KindRules = {
   },
 }
 
-export const eventsGroupRules: KindRules = {
-  ...eventRules,
+export const eventsK8sIoKindRules: KindRules = {
+  ...coreEventKindRules,
   selectable: {
-    ...eventRules.selectable,
+    ...coreEventKindRules.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

@@ -2,15 +2,15 @@ import {
   getAtPath,
   type StatusCause,
   cloneJson,
-  formatValue,
+  formatJsonValue,
   isJsonEqual,
   isObject,
   type KubeObject,
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { invalidValue, unsupportedValue, requiredField, forbiddenField } from "../status.ts"
-import { validateDefinition } from "./definition-validation.ts"
+import { invalidValueCause, unsupportedValueCause, requiredFieldCause, forbiddenFieldCause } from "../status.ts"
+import { validateCrd } from "./definition-validation.ts"
 import type { KindRules } from "./kind.ts"
 
 // Rules of the simpler built-in kinds. Services and Events have their own files.
@@ -27,7 +27,7 @@ export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undef
   else object[half] = cloneJson(before)
 }
 
-export const namespaceRules: KindRules = {
+export const namespaceKindRules: KindRules = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -64,7 +64,7 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeRules: KindRules = {
+export const nodeKindRules: KindRules = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
@@ -80,7 +80,7 @@ export const nodeRules: KindRules = {
     if (!hasTaint && !isReady(node)) node.spec["taints"] = [...taints, notReady]
   },
   selectable: {
-    "spec.unschedulable": (node) => formatValue(getAtPath(node, "spec", "unschedulable") === true),
+    "spec.unschedulable": (node) => formatJsonValue(getAtPath(node, "spec", "unschedulable") === true),
   },
 }
 
@@ -90,20 +90,21 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podRules: KindRules = {
+export const podKindRules: KindRules = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
     preserveSpecOrStatus(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
-  validate: (pod) => (getArrayAt(pod, "spec", "containers").length === 0 ? [requiredField("spec.containers")] : []),
+  validate: (pod) =>
+    getArrayAt(pod, "spec", "containers").length === 0 ? [requiredFieldCause("spec.containers")] : [],
   selectable: {
     "spec.nodeName": (pod) => getStringAt(pod, "spec", "nodeName"),
     "spec.restartPolicy": (pod) => getStringAt(pod, "spec", "restartPolicy"),
     "spec.schedulerName": (pod) => getStringAt(pod, "spec", "schedulerName"),
     "spec.serviceAccountName": (pod) => getStringAt(pod, "spec", "serviceAccountName"),
-    "spec.hostNetwork": (pod) => formatValue(getAtPath(pod, "spec", "hostNetwork") === true),
+    "spec.hostNetwork": (pod) => formatJsonValue(getAtPath(pod, "spec", "hostNetwork") === true),
     "status.phase": (pod) => getStringAt(pod, "status", "phase"),
     "status.podIP": (pod) => getStringAt(pod, "status", "podIP"),
     "status.nominatedNodeName": (pod) => getStringAt(pod, "status", "nominatedNodeName"),
@@ -121,36 +122,36 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
       if (!/^[-._a-zA-Z0-9]+$/.test(key)) {
         const text =
           "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
-        out.push(invalidValue(`${field}[${key}]`, key, text))
+        out.push(invalidValueCause(`${field}[${key}]`, key, text))
       }
     }
   }
   if (old?.["immutable"] === true) {
     for (const field of ["data", "binaryData", "immutable"]) {
       if (!isJsonEqual(object[field], old[field])) {
-        out.push(forbiddenField(field, "field is immutable when `immutable` is set"))
+        out.push(forbiddenFieldCause(field, "field is immutable when `immutable` is set"))
       }
     }
   }
   return out
 }
 
-export const configMapRules: KindRules = { validate: checkKeys }
+export const configMapKindRules: KindRules = { validate: checkKeys }
 
-export const secretRules: KindRules = {
+export const secretKindRules: KindRules = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
     if (!isObject(plain)) return
     const data: Record<string, unknown> = isObject(secret["data"]) ? secret["data"] : {}
-    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatValue(value)).toString("base64")
+    for (const [key, value] of Object.entries(plain)) data[key] = Buffer.from(formatJsonValue(value)).toString("base64")
     secret["data"] = data
     delete secret["stringData"]
   },
   validate: (secret, old) => {
     const out = checkKeys(secret, old)
     if (old !== undefined && old["type"] !== secret["type"]) {
-      out.push(invalidValue("type", secret["type"], "field is immutable"))
+      out.push(invalidValueCause("type", secret["type"], "field is immutable"))
     }
     for (const [key, value] of Object.entries(isObject(secret["data"]) ? secret["data"] : {})) {
       // The error omits the value, which may be a secret.
@@ -162,9 +163,9 @@ export const secretRules: KindRules = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountRules: KindRules = { shouldReturnDeletedObject: true }
+export const serviceAccountKindRules: KindRules = { shouldReturnDeletedObject: true }
 
-export const endpointSliceRules: KindRules = {
+export const endpointSliceKindRules: KindRules = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -177,21 +178,21 @@ export const endpointSliceRules: KindRules = {
     const out: StatusCause[] = []
     const type = getStringAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
-    if (type === "") out.push(requiredField("addressType"))
-    else if (!allowed.includes(type)) out.push(unsupportedValue("addressType", type, allowed))
+    if (type === "") out.push(requiredFieldCause("addressType"))
+    else if (!allowed.includes(type)) out.push(unsupportedValueCause("addressType", type, allowed))
     if (old !== undefined && type !== getStringAt(old, "addressType")) {
-      out.push(invalidValue("addressType", type, "field is immutable"))
+      out.push(invalidValueCause("addressType", type, "field is immutable"))
     }
     for (const [i, endpoint] of getArrayAt(slice, "endpoints").entries()) {
       if (getArrayAt(endpoint, "addresses").length === 0) {
-        out.push(requiredField(`endpoints[${i}].addresses`, "must contain at least 1 address"))
+        out.push(requiredFieldCause(`endpoints[${i}].addresses`, "must contain at least 1 address"))
       }
     }
     return out
   },
 }
 
-export const leaseRules: KindRules = {
+export const leaseKindRules: KindRules = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
@@ -199,16 +200,16 @@ export const leaseRules: KindRules = {
     const seconds = getAtPath(lease, "spec", "leaseDurationSeconds")
     const transitions = getAtPath(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
-      out.push(invalidValue("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
+      out.push(invalidValueCause("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
     }
     if (transitions !== undefined && Number(transitions) < 0) {
-      out.push(invalidValue("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
+      out.push(invalidValueCause("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
     }
     return out
   },
 }
 
-export const definitionRules: KindRules = {
+export const crdKindRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -238,11 +239,11 @@ export const definitionRules: KindRules = {
       storedVersions: stored.map((version) => getStringAt(version, "name")),
     }
   },
-  validate: validateDefinition,
+  validate: validateCrd,
 }
 
 /** The rules of workload kinds, such as Deployment. They have a generation and a status subresource, but nothing runs them. */
-export const workloadRules: KindRules = {
+export const workloadKindRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,
   prepare: preserveSpecOrStatus,

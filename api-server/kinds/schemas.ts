@@ -164,7 +164,7 @@ export const coreEventSchema = kind({
   reportingInstance: text,
 })
 
-export const eventsGroupEventSchema = kind({
+export const eventsK8sIoEventSchema = kind({
   regarding: reference,
   reason: text,
   note: text,

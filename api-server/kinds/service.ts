@@ -2,7 +2,7 @@ import {
   getAtPath,
   type StatusCause,
   cloneJson,
-  formatValue,
+  formatJsonValue,
   isJsonEqual,
   isObject,
   type JsonObject,
@@ -10,8 +10,8 @@ import {
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { ApiError, duplicateValue, invalidValue } from "../status.ts"
-import type { ServiceAllocator } from "./allocator.ts"
+import { ApiError, duplicateValueCause, invalidValueCause } from "../status.ts"
+import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import type { KindRules } from "./kind.ts"
 import { validateService, isExternallyAccessible, isHeadless } from "./service-validation.ts"
 
@@ -33,7 +33,7 @@ const hasSelector = (service: KubeObject): boolean => {
 }
 
 /** Returns the rules of Services, which take their cluster IPs and node ports from `allocator`. */
-export function createServiceRules(allocator: ServiceAllocator): KindRules {
+export function createServiceKindRules(allocator: ClusterIpAndNodePortAllocator): KindRules {
   return {
     applyDefaults,
     prepare,
@@ -165,7 +165,7 @@ function dropForType(service: KubeObject, old: KubeObject): void {
 }
 
 function allocate(
-  allocator: ServiceAllocator,
+  allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
@@ -184,7 +184,7 @@ function allocate(
 }
 
 /** Rejects a health check port outside the range with 500, as kube-apiserver does. */
-function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: unknown): void {
+function checkHealthPort({ portRange: [first, last] }: ClusterIpAndNodePortAllocator, port: unknown): void {
   if (typeof port !== "number" || (port >= first && port <= last)) return
   const range = `The range of valid ports is ${first}-${last}`
   const message = `failed to allocate requested HealthCheck NodePort ${port}: provided port is not in the valid range. ${range}`
@@ -192,34 +192,34 @@ function checkHealthPort({ portRange: [first, last] }: ServiceAllocator, port: u
 }
 
 function assignFamilies(
-  allocator: ServiceAllocator,
+  allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
   const spec = ensureSpec(service)
   const [primary = "IPv4", secondary] = allocator.families
-  const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatValue)
+  const wanted = getArrayAt(service, "spec", "ipFamilies").map(formatJsonValue)
   const clusterIps = getArrayAt(service, "spec", "clusterIPs")
-    .map(formatValue)
+    .map(formatJsonValue)
     .filter((address) => address !== "None")
   for (const [i, address] of (clusterIps.length > 0 ? clusterIps : [getStringAt(spec, "clusterIP")]).entries()) {
     if (address !== "" && address !== "None") wanted[i] ??= address.includes(":") ? "IPv6" : "IPv4"
   }
   for (const [i, family] of wanted.entries()) {
     if (family !== primary && family !== secondary) {
-      return [invalidValue(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
+      return [invalidValueCause(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
     }
   }
   if (isHeadless(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
   const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
-    return [invalidValue("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
+    return [invalidValueCause("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
   }
   if (policy === "SingleStack" && wanted.length > 1) {
     const before = getAtPath(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
       const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
-      return [invalidValue("spec.ipFamilyPolicy", policy, text)]
+      return [invalidValueCause("spec.ipFamilyPolicy", policy, text)]
     }
     wanted.length = 1
     if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)
@@ -244,23 +244,23 @@ function assignHeadlessFamilies(spec: JsonObject, wanted: string[], primary: str
 }
 
 function assignClusterIps(
-  allocator: ServiceAllocator,
+  allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
   const spec = ensureSpec(service)
-  const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatValue)
+  const wanted = getArrayAt(service, "spec", "clusterIPs").map(formatJsonValue)
   if (wanted.length === 0 && getStringAt(spec, "clusterIP") !== "") wanted.push(getStringAt(spec, "clusterIP"))
   const previous = getArrayAt(old, "spec", "clusterIPs")
   const result: string[] = []
   const mismatches = findFamilyMismatches(service, wanted)
   if (mismatches.length > 0) return mismatches
-  for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatValue).entries()) {
+  for (const [i, family] of getArrayAt(service, "spec", "ipFamilies").map(formatJsonValue).entries()) {
     const requested = wanted[i]
     if (requested !== undefined) {
       const isOwned = previous.includes(requested)
       const fail = (reason: string) =>
-        invalidValue("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
+        invalidValueCause("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
       if (!isOwned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
@@ -270,7 +270,7 @@ function assignClusterIps(
     }
     const free = allocator.findFreeAddress(family === "IPv6" ? "IPv6" : "IPv4")
     if (free === undefined)
-      return [invalidValue(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
+      return [invalidValueCause(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
     result.push(free)
   }
   spec["clusterIPs"] = result
@@ -280,23 +280,23 @@ function assignClusterIps(
 
 function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): readonly StatusCause[] {
   return getArrayAt(service, "spec", "ipFamilies")
-    .map(formatValue)
+    .map(formatJsonValue)
     .flatMap((family, i) => {
       const requested = wanted[i]
       if (requested === undefined || requested.includes(":") === (family === "IPv6")) return []
       const text = `expected an ${family} value as indicated by \`ipFamilies[${i}]\``
-      return [invalidValue(`spec.clusterIPs[${i}]`, requested, text)]
+      return [invalidValueCause(`spec.clusterIPs[${i}]`, requested, text)]
     })
 }
 
 function listUsedPorts(service: KubeObject): string[] {
   return getPorts(service)
     .filter((port) => port["nodePort"] !== undefined)
-    .map((port) => `${getStringAt(port, "protocol")}/${formatValue(port["nodePort"])}`)
+    .map((port) => `${getStringAt(port, "protocol")}/${formatJsonValue(port["nodePort"])}`)
 }
 
 function assignNodePorts(
-  allocator: ServiceAllocator,
+  allocator: ClusterIpAndNodePortAllocator,
   service: KubeObject,
   old: KubeObject | undefined,
 ): readonly StatusCause[] {
@@ -308,9 +308,9 @@ function assignNodePorts(
     const field = `spec.ports[${i}].nodePort`
     const protocol = getStringAt(port, "protocol")
     const id = `${protocol}/${number}`
-    if (own.has(id)) return [duplicateValue(field, number)]
+    if (own.has(id)) return [duplicateValueCause(field, number)]
     if (!previous.has(id) && allocator.isPortInUse(number, protocol)) {
-      return [invalidValue(field, number, "provided port is already allocated")]
+      return [invalidValueCause(field, number, "provided port is already allocated")]
     }
     own.add(id)
   }
@@ -324,7 +324,7 @@ function assignNodePorts(
       shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
     const free = isUsable ? shared : allocator.findFreeNodePort(protocol, own)
     if (free === undefined)
-      return [invalidValue(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
+      return [invalidValueCause(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
     port["nodePort"] = free
     own.add(`${protocol}/${free}`)
   }

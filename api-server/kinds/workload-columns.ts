@@ -1,27 +1,27 @@
 import { formatAge, formatHumanDuration } from "../duration.ts"
-import { getAtPath, formatValue, getArrayAt, getStringAt } from "../object.ts"
+import { getAtPath, formatJsonValue, getArrayAt, getStringAt } from "../object.ts"
 import {
   ageColumn,
-  type CellRenderer,
+  type TableCellRenderer,
   defineColumn,
   formatLabels,
   nameColumn,
-  orNone,
+  formatOrNone,
   defineWideColumn,
-  renderString,
+  createStringCellRenderer,
 } from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
 
 // Table columns of the workload kinds in `kubectl get all`.
 
 const renderNumber =
-  (...path: readonly (string | number)[]): CellRenderer =>
+  (...path: readonly (string | number)[]): TableCellRenderer =>
   (object) =>
     Number(getAtPath(object, ...path) ?? 0)
 /** Defines the Containers and Images columns. `path` locates the spec that contains the Pod template. */
 function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   const render =
-    (field: string): CellRenderer =>
+    (field: string): TableCellRenderer =>
     (object) =>
       getArrayAt(object, ...path, "template", "spec", "containers")
         .map((container) => getStringAt(container, field))
@@ -29,18 +29,18 @@ function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
   return [defineWideColumn("Containers", render("name")), defineWideColumn("Images", render("image"))]
 }
 
-const renderSelector: CellRenderer = (object) =>
+const renderSelector: TableCellRenderer = (object) =>
   formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
 const template = defineTemplateColumns("spec")
 const selected = defineWideColumn("Selector", renderSelector)
-const renderReadyReplicas: CellRenderer = (object) =>
+const renderReadyReplicas: TableCellRenderer = (object) =>
   `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
 
 export const deploymentColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Ready", renderReadyReplicas),
-  defineColumn("Up-to-date", (o) => formatValue(getAtPath(o, "status", "updatedReplicas") ?? 0)),
-  defineColumn("Available", (o) => formatValue(getAtPath(o, "status", "availableReplicas") ?? 0)),
+  defineColumn("Up-to-date", (o) => formatJsonValue(getAtPath(o, "status", "updatedReplicas") ?? 0)),
+  defineColumn("Available", (o) => formatJsonValue(getAtPath(o, "status", "availableReplicas") ?? 0)),
   ageColumn,
   ...template,
   selected,
@@ -81,19 +81,19 @@ export const autoscalerColumns: readonly TableColumn[] = [
     return `${getStringAt(target, "kind")}/${getStringAt(target, "name")}`
   }),
   defineColumn("Targets", () => "<none>"),
-  defineColumn("MinPods", (o) => formatValue(getAtPath(o, "spec", "minReplicas") ?? "<unset>")),
-  defineColumn("MaxPods", (o) => formatValue(getAtPath(o, "spec", "maxReplicas") ?? 0)),
-  defineColumn("Replicas", (o) => formatValue(getAtPath(o, "status", "currentReplicas") ?? 0)),
+  defineColumn("MinPods", (o) => formatJsonValue(getAtPath(o, "spec", "minReplicas") ?? "<unset>")),
+  defineColumn("MaxPods", (o) => formatJsonValue(getAtPath(o, "spec", "maxReplicas") ?? 0)),
+  defineColumn("Replicas", (o) => formatJsonValue(getAtPath(o, "status", "currentReplicas") ?? 0)),
   ageColumn,
 ]
 export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
-  defineColumn("Schedule", renderString("spec", "schedule")),
-  defineColumn("Timezone", (object) => orNone(getStringAt(object, "spec", "timeZone"))),
+  defineColumn("Schedule", createStringCellRenderer("spec", "schedule")),
+  defineColumn("Timezone", (object) => formatOrNone(getStringAt(object, "spec", "timeZone"))),
   defineColumn("Suspend", (object) => getAtPath(object, "spec", "suspend") === true, "boolean"),
   defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
   defineColumn("Last Schedule", (object, nowMs) =>
-    orNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
+    formatOrNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
   ...defineTemplateColumns("spec", "jobTemplate", "spec"),

@@ -1,4 +1,4 @@
-import { cloneJson, isJsonEqual, isObject, type JsonObject, setField } from "../object.ts"
+import { cloneJson, isJsonEqual, isObject, type JsonObject, setOwnProperty } from "../object.ts"
 import { ApiError, badRequestError } from "../status.ts"
 
 const MAX_OPERATIONS = 10_000
@@ -95,7 +95,7 @@ function add(document: unknown, path: readonly string[], value: unknown): unknow
   const { container, step } = findParent(document, path)
   if (Array.isArray(container)) {
     container.splice(step === "-" ? container.length : parseIndex(step, container.length), 0, value)
-  } else if (isObject(container)) setField(container, step, value)
+  } else if (isObject(container)) setOwnProperty(container, step, value)
   else throw createRejection()
   return document
 }

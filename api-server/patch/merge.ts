@@ -1,4 +1,4 @@
-import { cloneJson, getField, isObject, type JsonObject, setField } from "../object.ts"
+import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
 
 /** Applies a JSON merge patch (RFC 7386). Null removes a field, objects are merged, and other values are replaced. */
 export function applyMergePatch(target: unknown, patch: unknown): unknown {
@@ -6,7 +6,7 @@ export function applyMergePatch(target: unknown, patch: unknown): unknown {
   const result: JsonObject = isObject(target) ? cloneJson(target) : {}
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete result[key]
-    else setField(result, key, applyMergePatch(getField(result, key), value))
+    else setOwnProperty(result, key, applyMergePatch(getOwnProperty(result, key), value))
   }
   return result
 }

@@ -1,6 +1,14 @@
-import { stringifyExactJson } from "../../common/exact-json.ts"
+import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { cloneJson, formatValue, isJsonEqual, getField, isObject, type JsonObject, setField } from "../object.ts"
+import {
+  cloneJson,
+  formatJsonValue,
+  isJsonEqual,
+  getOwnProperty,
+  isObject,
+  type JsonObject,
+  setOwnProperty,
+} from "../object.ts"
 import { getFieldSchema } from "../schema/shape.ts"
 import { badRequestError } from "../status.ts"
 
@@ -55,14 +63,14 @@ export function applyStrategicMergePatch(schema: OpenApiSchema | undefined, targ
 }
 
 function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch: JsonObject): JsonObject {
-  const directive = getField(patch, "$patch")
+  const directive = getOwnProperty(patch, "$patch")
   if (directive === "replace") return withoutDirectives(patch)
   if (directive === "delete") return {}
   if (directive !== undefined && directive !== "merge") {
-    throw badRequestError(`unknown patch type found: ${formatValue(directive)}`)
+    throw badRequestError(`unknown patch type found: ${formatJsonValue(directive)}`)
   }
   const result: JsonObject = cloneJson(target)
-  const retained = getField(patch, "$retainKeys")
+  const retained = getOwnProperty(patch, "$retainKeys")
   if (Array.isArray(retained)) {
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
   }
@@ -70,10 +78,10 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
     if (key === "$patch" || key === "$retainKeys") continue
     if (key.startsWith("$deleteFromPrimitiveList/")) {
       const field = key.slice("$deleteFromPrimitiveList/".length)
-      const list = getField(result, field)
+      const list = getOwnProperty(result, field)
       if (Array.isArray(list) && Array.isArray(value)) {
         const kept = list.filter((item: unknown) => !value.some((removed: unknown) => isJsonEqual(removed, item)))
-        setField(result, field, kept)
+        setOwnProperty(result, field, kept)
       }
       continue
     }
@@ -81,10 +89,11 @@ function mergeMaps(schema: OpenApiSchema | undefined, target: JsonObject, patch:
     const below = getFieldSchema(schema, key)
     if (value === null) delete result[key]
     else if (isObject(value)) {
-      const old = getField(result, key)
-      setField(result, key, mergeMaps(below, isObject(old) ? old : {}, value))
-    } else if (Array.isArray(value)) setField(result, key, mergeLists(below, schema, key, getField(result, key), value))
-    else setField(result, key, value)
+      const old = getOwnProperty(result, key)
+      setOwnProperty(result, key, mergeMaps(below, isObject(old) ? old : {}, value))
+    } else if (Array.isArray(value))
+      setOwnProperty(result, key, mergeLists(below, schema, key, getOwnProperty(result, key), value))
+    else setOwnProperty(result, key, value)
   }
   for (const [key, order] of Object.entries(patch)) {
     if (key.startsWith("$setElementOrder/")) reorder(schema, result, key.slice("$setElementOrder/".length), order)
@@ -111,17 +120,19 @@ function mergeLists(
   const result: unknown[] = cloneJson(old)
   const added: unknown[] = []
   for (const item of patch) {
-    const id = isObject(item) ? getField(item, key) : undefined
+    const id = isObject(item) ? getOwnProperty(item, key) : undefined
     if (!isObject(item) || id === undefined)
-      throw badRequestError(`map: ${stringifyExactJson(item)} does not contain declared merge key: ${key}`)
-    const position = result.findIndex((previous) => isObject(previous) && isJsonEqual(getField(previous, key), id))
+      throw badRequestError(`map: ${stringifyLosslessJson(item)} does not contain declared merge key: ${key}`)
+    const position = result.findIndex(
+      (previous) => isObject(previous) && isJsonEqual(getOwnProperty(previous, key), id),
+    )
     const previous = result[position]
     if (item["$patch"] === "delete") {
       if (position >= 0) result.splice(position, 1)
     } else if (isObject(previous)) result[position] = mergeMaps(schema?.items, previous, item)
     else added.push(mergeMaps(schema?.items, {}, item))
   }
-  return sortInPatchOrder(result, added, patch, (item) => (isObject(item) ? getField(item, key) : undefined))
+  return sortInPatchOrder(result, added, patch, (item) => (isObject(item) ? getOwnProperty(item, key) : undefined))
 }
 
 /**
@@ -151,18 +162,18 @@ function sortInPatchOrder(
 }
 
 function reorder(schema: OpenApiSchema | undefined, target: JsonObject, field: string, order: unknown): void {
-  const list = getField(target, field)
+  const list = getOwnProperty(target, field)
   if (!Array.isArray(list) || !Array.isArray(order)) return
   const { key } = getListRule(getFieldSchema(schema, field), field, schema)
-  const getId = (item: unknown) => (key !== undefined && isObject(item) ? getField(item, key) : item)
-  setField(target, field, sortInPatchOrder(list, [], order, getId))
+  const getId = (item: unknown) => (key !== undefined && isObject(item) ? getOwnProperty(item, key) : item)
+  setOwnProperty(target, field, sortInPatchOrder(list, [], order, getId))
 }
 
 function withoutDirectives(value: JsonObject): JsonObject {
   const result: JsonObject = {}
   for (const [key, item] of Object.entries(value)) {
     if (key.startsWith("$") || item === null) continue
-    setField(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
+    setOwnProperty(result, key, Array.isArray(item) ? item.map(copyPatchValue) : copyPatchValue(item))
   }
   return result
 }

@@ -1,9 +1,9 @@
 import { isIP } from "node:net"
 import { Environment, type ParseResult } from "@marcbachmann/cel-js"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { addToCache } from "../cache.ts"
-import type { OpenApiSchema, ValidationRule } from "../definition.ts"
-import { type StatusCause, getField, isObject } from "../object.ts"
+import { addToBoundedCache } from "../cache.ts"
+import type { OpenApiSchema, CelValidationRule } from "../definition.ts"
+import { type StatusCause, getOwnProperty, isObject } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 const MAX_CAUSES = 100
@@ -48,8 +48,8 @@ function visit(
       visit(schema.items, item, findOldItem(keys, item, old), `${path}[${i}]`, out)
   } else if (isObject(value)) {
     for (const key of Object.keys(value)) {
-      const before = isObject(old) ? getField(old, key) : undefined
-      visit(getFieldSchema(schema, key), getField(value, key), before, path === "" ? key : `${path}.${key}`, out)
+      const before = isObject(old) ? getOwnProperty(old, key) : undefined
+      visit(getFieldSchema(schema, key), getOwnProperty(value, key), before, path === "" ? key : `${path}.${key}`, out)
     }
   }
 }
@@ -57,11 +57,13 @@ function visit(
 /** Finds the old version of a list item by its keys. Items of unkeyed lists cannot be correlated. */
 function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
-  return old.find((before) => isObject(before) && keys.every((key) => getField(before, key) === getField(item, key)))
+  return old.find(
+    (before) => isObject(before) && keys.every((key) => getOwnProperty(before, key) === getOwnProperty(item, key)),
+  )
 }
 
 function checkRule(
-  rule: ValidationRule,
+  rule: CelValidationRule,
   schema: OpenApiSchema,
   value: unknown,
   old: unknown,
@@ -85,7 +87,7 @@ function checkRule(
   }
 }
 
-function formatRuleMessage(rule: ValidationRule, context: Record<string, unknown>): string {
+function formatRuleMessage(rule: CelValidationRule, context: Record<string, unknown>): string {
   if (rule.messageExpression !== undefined) {
     const program = compile(rule.messageExpression)
     try {
@@ -106,7 +108,7 @@ function compile(text: string): Compiled {
     } catch (error) {
       program = { error: describeError(error) }
     }
-    addToCache(compiled, text, program)
+    addToBoundedCache(compiled, text, program)
   }
   return program
 }

@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getField, isObject } from "../object.ts"
+import { getOwnProperty, isObject } from "../object.ts"
 import { matchesSchemaType } from "./validate.ts"
 import { getFieldSchema } from "./shape.ts"
 
@@ -15,7 +15,9 @@ export function findTypeError(schema: OpenApiSchema | undefined, value: unknown,
   if (Array.isArray(value)) return findFirstTypeError(value.map((item) => [schema.items, item, path] as const))
   if (!isObject(value)) return undefined
   return findFirstTypeError(
-    Object.keys(value).map((key) => [getFieldSchema(schema, key), getField(value, key), `${path}.${key}`] as const),
+    Object.keys(value).map(
+      (key) => [getFieldSchema(schema, key), getOwnProperty(value, key), `${path}.${key}`] as const,
+    ),
   )
 }
 

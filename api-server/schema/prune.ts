@@ -1,5 +1,5 @@
 import type { OpenApiSchema } from "../definition.ts"
-import { getField, isObject, type JsonObject, setField } from "../object.ts"
+import { getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
 import { getFieldSchema } from "./shape.ts"
 
 /** Returns the value without the fields that its schema does not declare, and adds their paths to `unknown`. */
@@ -19,8 +19,8 @@ export function pruneUnknownFields(
   for (const [key, item] of Object.entries(value)) {
     const below = getFieldSchema(schema, key)
     const fieldPath = path === "" ? key : `${path}.${key}`
-    if (below !== undefined) setField(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
-    else if (allowsUnknown || isEmbeddedResourceField(schema, key)) setField(result, key, item)
+    if (below !== undefined) setOwnProperty(result, key, pruneUnknownFields(below, item, fieldPath, unknown))
+    else if (allowsUnknown || isEmbeddedResourceField(schema, key)) setOwnProperty(result, key, item)
     else unknown.push(fieldPath)
   }
   return result
@@ -31,22 +31,22 @@ function isEmbeddedResourceField(schema: OpenApiSchema, key: string): boolean {
 }
 
 /** Applies defaults in place. A null in a non-nullable field is replaced by the default, if there is one. */
-export function fillDefaults(schema: OpenApiSchema | undefined, value: unknown): void {
+export function applySchemaDefaults(schema: OpenApiSchema | undefined, value: unknown): void {
   if (schema === undefined) return
   if (Array.isArray(value)) {
-    for (const item of value) fillDefaults(schema.items, item)
+    for (const item of value) applySchemaDefaults(schema.items, item)
     return
   }
   if (!isObject(value)) return
   for (const [key, below] of Object.entries(schema.properties ?? {})) {
-    const present = getField(value, key)
+    const present = getOwnProperty(value, key)
     const isAbsent = present === undefined || (present === null && below.nullable !== true)
-    if (isAbsent && below.default !== undefined) setField(value, key, structuredClone(below.default))
-    fillDefaults(below, getField(value, key))
+    if (isAbsent && below.default !== undefined) setOwnProperty(value, key, structuredClone(below.default))
+    applySchemaDefaults(below, getOwnProperty(value, key))
   }
   if (typeof schema.additionalProperties === "object") {
     for (const [key, item] of Object.entries(value)) {
-      if (!Object.hasOwn(schema.properties ?? {}, key)) fillDefaults(schema.additionalProperties, item)
+      if (!Object.hasOwn(schema.properties ?? {}, key)) applySchemaDefaults(schema.additionalProperties, item)
     }
   }
 }
@@ -62,7 +62,7 @@ export function dropZeroValues(schema: OpenApiSchema | undefined, value: unknown
     const left = dropZeroValues(below, item)
     if (left === null || left === undefined) continue
     if (isDeclared && below?.nullable !== true && isZero(left)) continue
-    setField(result, key, left)
+    setOwnProperty(result, key, left)
   }
   return result
 }

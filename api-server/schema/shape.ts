@@ -1,6 +1,6 @@
-import { stringifyExactJson } from "../../common/exact-json.ts"
+import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { getField, isObject, type JsonObject } from "../object.ts"
+import { getOwnProperty, isObject, type JsonObject } from "../object.ts"
 
 /** Returns the schema of an object's field, from `properties` or `additionalProperties`. */
 export function getFieldSchema(schema: OpenApiSchema | undefined, field: string): OpenApiSchema | undefined {
@@ -9,10 +9,10 @@ export function getFieldSchema(schema: OpenApiSchema | undefined, field: string)
   return typeof additionalProperties === "object" ? additionalProperties : undefined
 }
 
-export type MergeShape = "map" | "set" | "keyed-list" | "atomic"
+export type FieldMergeStrategy = "map" | "set" | "keyed-list" | "atomic"
 
 /** Returns how a value is merged and owned: field by field, item by item, or atomically. */
-export function getMergeShape(schema: OpenApiSchema | undefined, value: unknown): MergeShape {
+export function getFieldMergeStrategy(schema: OpenApiSchema | undefined, value: unknown): FieldMergeStrategy {
   if (isObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
   if (!Array.isArray(value)) return "atomic"
   const type = schema?.["x-kubernetes-list-type"]
@@ -24,17 +24,17 @@ export function getMergeShape(schema: OpenApiSchema | undefined, value: unknown)
  * Returns the `managedFields` path element of a list item, such as `k:{"port":80,"protocol":"TCP"}`. If the item lacks a key
  * field, the default from the schema is used.
  */
-export function toItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
+export function toKeyedItemPathElement(schema: OpenApiSchema | undefined, item: JsonObject): string {
   const keys: JsonObject = {}
   for (const key of [...(schema?.["x-kubernetes-list-map-keys"] ?? [])].sort()) {
-    const value = getField(item, key) ?? getFieldSchema(schema?.items, key)?.default
+    const value = getOwnProperty(item, key) ?? getFieldSchema(schema?.items, key)?.default
     if (value !== undefined) keys[key] = value
   }
-  return `k:${stringifyExactJson(keys)}`
+  return `k:${stringifyLosslessJson(keys)}`
 }
 
-export function toValuePathElement(value: unknown): string {
-  return `v:${stringifyExactJson(value)}`
+export function toSetItemPathElement(value: unknown): string {
+  return `v:${stringifyLosslessJson(value)}`
 }
 
 const text: OpenApiSchema = { type: "string" }

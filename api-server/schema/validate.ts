@@ -1,9 +1,9 @@
 import { isIP } from "node:net"
-import { stringifyExactJson } from "../../common/exact-json.ts"
-import { addToCache } from "../cache.ts"
+import { stringifyLosslessJson } from "../../common/exact-json.ts"
+import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema } from "../definition.ts"
-import { type StatusCause, isJsonEqual, getField, isObject } from "../object.ts"
-import { duplicateValue, invalidValue, unsupportedValue, requiredField } from "../status.ts"
+import { type StatusCause, isJsonEqual, getOwnProperty, isObject } from "../object.ts"
+import { duplicateValueCause, invalidValueCause, unsupportedValueCause, requiredFieldCause } from "../status.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
@@ -29,7 +29,7 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
     return
   }
   if (schema.enum !== undefined && !schema.enum.some((allowed) => isJsonEqual(allowed, value))) {
-    out.push(unsupportedValue(path, value, schema.enum))
+    out.push(unsupportedValueCause(path, value, schema.enum))
   }
   if (typeof value === "string") checkText(schema, value, path, out)
   if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, out)
@@ -62,14 +62,14 @@ function checkText(schema: OpenApiSchema, value: string, path: string, out: Stat
     out.push({ reason: "FieldValueTooLong", message: `Too long: may not be more than ${maxLength} bytes`, field: path })
   }
   if (minLength !== undefined && length < minLength) {
-    out.push(invalidValue(path, value, `${path} in body should be at least ${minLength} chars long`))
+    out.push(invalidValueCause(path, value, `${path} in body should be at least ${minLength} chars long`))
   }
   if (pattern !== undefined && compilePattern(pattern)?.test(value) === false) {
-    out.push(invalidValue(path, value, `${path} in body should match '${pattern}'`))
+    out.push(invalidValueCause(path, value, `${path} in body should match '${pattern}'`))
   }
   const form = format !== undefined && Object.hasOwn(formats, format) ? formats[format] : undefined
   if (form !== undefined && !form(value)) {
-    out.push(invalidValue(path, value, `${path} in body must be of type ${format}: "${value}"`))
+    out.push(invalidValueCause(path, value, `${path} in body must be of type ${format}: "${value}"`))
   }
 }
 
@@ -88,9 +88,9 @@ const formats: Readonly<Record<string, (text: string) => boolean>> = {
 function compilePattern(pattern: string): RegExp | undefined {
   if (!patterns.has(pattern)) {
     try {
-      addToCache(patterns, pattern, new RegExp(pattern, "u"))
+      addToBoundedCache(patterns, pattern, new RegExp(pattern, "u"))
     } catch {
-      addToCache(patterns, pattern, undefined)
+      addToBoundedCache(patterns, pattern, undefined)
     }
   }
   return patterns.get(pattern)
@@ -103,24 +103,24 @@ function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
-    out.push(invalidValue(path, value, `${path} in body should be ${bound} ${minimum}`))
+    out.push(invalidValueCause(path, value, `${path} in body should be ${bound} ${minimum}`))
   }
   if (maximum !== undefined && (exclusiveMaximum === true ? value >= maximum : value > maximum)) {
     const bound = exclusiveMaximum === true ? "less than" : "less than or equal to"
-    out.push(invalidValue(path, value, `${path} in body should be ${bound} ${maximum}`))
+    out.push(invalidValueCause(path, value, `${path} in body should be ${bound} ${maximum}`))
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
-    out.push(invalidValue(path, value, `${path} in body should be a multiple of ${multipleOf}`))
+    out.push(invalidValueCause(path, value, `${path} in body should be a multiple of ${multipleOf}`))
   }
   if (format === "int32" && (value > 0x7fffffff || value < -0x80000000)) {
-    out.push(invalidValue(path, value, `Checked value must be of type integer with format int32`))
+    out.push(invalidValueCause(path, value, `Checked value must be of type integer with format int32`))
   }
 }
 
 function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: StatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
-    out.push(invalidValue(path, value.length, `${path} in body should have at least ${minItems} items`))
+    out.push(invalidValueCause(path, value.length, `${path} in body should have at least ${minItems} items`))
   }
   if (maxItems !== undefined && value.length > maxItems) {
     const text = `Too many: ${value.length}: must have at most ${maxItems} items`
@@ -131,15 +131,15 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   const keys = schema["x-kubernetes-list-map-keys"]
   const getIdentity = (item: unknown): unknown => {
     if (type !== "map" || keys === undefined || !isObject(item)) return item
-    const entries = keys.map((key) => [key, getField(item, key) ?? schema.items?.properties?.[key]?.default])
+    const entries = keys.map((key) => [key, getOwnProperty(item, key) ?? schema.items?.properties?.[key]?.default])
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
   }
   if (type !== "set" && type !== "map" && uniqueItems !== true) return
   const seen = new Set<string>()
   for (const [i, item] of value.entries()) {
     const id = getIdentity(item)
-    const text = stringifyExactJson(id)
-    if (seen.has(text)) out.push(duplicateValue(`${path}[${i}]`, id))
+    const text = stringifyLosslessJson(id)
+    if (seen.has(text)) out.push(duplicateValueCause(`${path}[${i}]`, id))
     seen.add(text)
     if (out.length >= MAX_CAUSES) return
   }
@@ -155,14 +155,14 @@ function checkMap(
   const getChildPath = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
   if (minProperties !== undefined && size < minProperties) {
-    out.push(invalidValue(path, size, `${path} in body should have at least ${minProperties} properties`))
+    out.push(invalidValueCause(path, size, `${path} in body should have at least ${minProperties} properties`))
   }
   if (maxProperties !== undefined && size > maxProperties) {
     const text = `Too many: ${size}: must have at most ${maxProperties} items`
     out.push({ reason: "FieldValueTooMany", message: text, field: path })
   }
   for (const key of schema.required ?? [])
-    if (getField(value, key) === undefined) out.push(requiredField(getChildPath(key)))
+    if (getOwnProperty(value, key) === undefined) out.push(requiredFieldCause(getChildPath(key)))
   for (const [key, item] of Object.entries(value)) {
     if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, getChildPath(key), out)
     else if (typeof additionalProperties === "object") check(additionalProperties, item, getChildPath(key), out)
@@ -173,7 +173,7 @@ function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, 
   const fits = (part: OpenApiSchema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {
-    out.push(invalidValue(path, "", `"${path}" must validate at least one schema (anyOf)`))
+    out.push(invalidValueCause(path, "", `"${path}" must validate at least one schema (anyOf)`))
     const first = schema.anyOf[0]
     if (first !== undefined) check(first, value, path, out)
   }
@@ -181,10 +181,10 @@ function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, 
     const count = schema.oneOf.filter(fits).length
     if (count !== 1) {
       const found = count === 0 ? "Found none valid" : `Found ${count} valid alternatives`
-      out.push(invalidValue(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
+      out.push(invalidValueCause(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
     }
   }
   if (schema.not !== undefined && fits(schema.not)) {
-    out.push(invalidValue(path, "", `"${path}" must not validate the schema (not)`))
+    out.push(invalidValueCause(path, "", `"${path}" must not validate the schema (not)`))
   }
 }

@@ -3,7 +3,7 @@
 import { createInterface } from "node:readline"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
-import { decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 
 export interface FirstAnnouncements {
@@ -26,7 +26,7 @@ const opened = port.open(
   { interfaceIndex: link.index, frames: "arp-claim" },
   {
     frame(bytes) {
-      const claim = decodeArpClaim(bytes)
+      const claim = decodeArpIpMacBinding(bytes)
       if (!claim.ok || !claim.value.gratuitous) return
       frames++
       const mac = formatMac(claim.value.mac)

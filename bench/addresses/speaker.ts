@@ -5,11 +5,11 @@ import type { GossipThreadConfig } from "../../daemon/threads/gossip.ts"
 import { speakerActor } from "../../actors/speaker.ts"
 import type { BgpCommand } from "../../actors/session/messages.ts"
 import { nodeMetaVersion } from "../../cluster/node-meta.ts"
-import { createDescriptorTable } from "../../io/descriptors.ts"
+import { createFileDescriptorTable } from "../../io/descriptors.ts"
 import { createLabLayout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
-import { startSystem } from "../../supervision/system.ts"
+import { startActorSystem } from "../../supervision/system.ts"
 import { ip, node } from "../../test/support/announcer/facts.ts"
 import { pods, put } from "../../test/support/speaker/harness.ts"
 import { l2Named, nothing, poolNamed } from "../../test/support/configuration.ts"
@@ -47,10 +47,10 @@ const gossip: GossipThreadConfig = {
 }
 const layer2: Layer2ThreadConfig = {
   logLevel: "error",
-  descriptors: createDescriptorTable(),
+  descriptors: createFileDescriptorTable(),
   excludeInterfaces: "^lo$",
 }
-startSystem({ name, environment: createRealEnvironment(), log }).spawn({
+startActorSystem({ name, environment: createRealEnvironment(), log }).spawn({
   id: "speaker",
   actor: speakerActor,
   config: {

@@ -3,11 +3,11 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
-import { createDescriptorTable } from "../../io/descriptors.ts"
+import { createFileDescriptorTable } from "../../io/descriptors.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { startSystem } from "../../supervision/system.ts"
+import { startActorSystem } from "../../supervision/system.ts"
 import { fullTable } from "../../test/support/speaker/tables.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
@@ -21,7 +21,7 @@ const parent: Actor<undefined, ActorRef<Layer2Command>, "up"> = {
       entry: {
         kind: "module",
         url: new URL("./thread.ts", import.meta.url).href,
-        config: { descriptors: createDescriptorTable() },
+        config: { descriptors: createFileDescriptorTable() },
       },
       started: () => "up",
     }),
@@ -40,7 +40,7 @@ async function startC(program: string): Promise<number> {
 }
 
 function startTroupe(): number {
-  const system = startSystem({ name: "bench", environment: createRealEnvironment(), log: quiet })
+  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log: quiet })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   return process.pid
 }

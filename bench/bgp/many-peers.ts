@@ -2,9 +2,9 @@
 // messages since the previous line.
 import net from "node:net"
 import { createInterface } from "node:readline"
-import { takeFrames } from "../../protocols/bgp/framing.ts"
-import { messageType } from "../../protocols/bgp/iana.ts"
-import { buildOpen } from "../../protocols/bgp/open.ts"
+import { splitBgpMessages } from "../../protocols/bgp/framing.ts"
+import { bgpMessageType } from "../../protocols/bgp/iana.ts"
+import { buildOpenMessage } from "../../protocols/bgp/open.ts"
 import { encode } from "../../protocols/bgp/packet.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
@@ -27,12 +27,12 @@ function serve(socket: net.Socket, address: string): void {
   socket.on("error", () => {})
   socket.on("close", () => clearInterval(beating))
   socket.on("data", (bytes) => {
-    const frames = takeFrames(rest, bytes)
+    const frames = splitBgpMessages(rest, bytes)
     rest = frames.rest
     const nowMs = performance.now()
     for (const frame of frames.messages) {
-      if (frame[18] === messageType.open) {
-        socket.write(encode(buildOpen(64513, holdSeconds, address as Ip), { fourOctet: true }))
+      if (frame[18] === bgpMessageType.open) {
+        socket.write(encode(buildOpenMessage(64513, holdSeconds, address as Ip), { fourOctet: true }))
         socket.write(keepalive)
         beating = setInterval(() => socket.write(keepalive), (holdSeconds * 1000) / 3)
       } else gapsMs.push(nowMs - receivedMs)

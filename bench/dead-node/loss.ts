@@ -6,8 +6,12 @@ import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../dev-cluster/demo.ts"
 import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
-import { type RequestResult, hasReusedPort, startPollingClient } from "../../dev-cluster/polling-client.ts"
-import { waitForSpeakers } from "../../dev-cluster/troupe.ts"
+import {
+  type PollingRequestResult,
+  reusesFailedSourcePort,
+  startHttpPollingClient,
+} from "../../dev-cluster/polling-client.ts"
+import { waitForSpeakerRollout } from "../../dev-cluster/troupe.ts"
 import { loseExclusively } from "./exclusive.ts"
 
 export interface NodeLoss {
@@ -49,7 +53,7 @@ export async function lose(
 ): Promise<{ readonly loss: NodeLoss; readonly outcomes: readonly NodeLossResult[] }> {
   for (const ip of ips) await forgetConnections(cluster, ip)
   const pods = watchPods(cluster)
-  const clients = ips.map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
+  const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
     await setTimeout(settledMs)
     const loss = await choose()
@@ -71,7 +75,7 @@ export async function lose(
 /** Restores the node and waits until the cluster has recovered. The Pods of all nodes must be behind `ip`. */
 export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip: string): Promise<void> {
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
-  await waitForSpeakers(cluster)
+  await waitForSpeakerRollout(cluster)
   await proxiesFollow(cluster)
   await waitForAllBackends(cluster, ip)
 }
@@ -108,11 +112,15 @@ function watchPods({ kubeconfig }: DevCluster) {
   }
 }
 
-function failures(all: readonly RequestResult[], fromMs: number, seconds: number): Omit<NodeLossResult, "notReadyMs"> {
+function failures(
+  all: readonly PollingRequestResult[],
+  fromMs: number,
+  seconds: number,
+): Omit<NodeLossResult, "notReadyMs"> {
   const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
-  const reused = failed.filter((one) => hasReusedPort(one, failed))
-  const times = (some: readonly RequestResult[]) => some.map(({ atMs }) => atMs - fromMs)
+  const reused = failed.filter((one) => reusesFailedSourcePort(one, failed))
+  const times = (some: readonly PollingRequestResult[]) => some.map(({ atMs }) => atMs - fromMs)
   return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
 }
 

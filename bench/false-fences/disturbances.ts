@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import { systemNamespace } from "../../lab/objects.ts"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
-import { succeeds } from "../../dev-cluster/administrator.ts"
+import { didCommandSucceed } from "../../dev-cluster/administrator.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { restartSpeakers } from "../../dev-cluster/troupe.ts"
 
@@ -43,7 +43,7 @@ export const disturbances = {
     const before = processes.restarts("kube-apiserver")
     process.kill(pid, signal)
     await pollUntil("another API server", startMs, async () => processes.restarts("kube-apiserver") > before)
-    await pollUntil("the API server", startMs, () => succeeds(cluster.kubectl(["get", "--raw=/readyz"])), 500)
+    await pollUntil("the API server", startMs, () => didCommandSucceed(cluster.kubectl(["get", "--raw=/readyz"])), 500)
     return `API server restarted by ${signal}`
   },
   async speakers(cluster) {
@@ -72,7 +72,7 @@ async function readyControllers(cluster: DevCluster): Promise<string[]> {
  */
 export async function waitForRecovery(cluster: DevCluster): Promise<void> {
   const isReady = async () =>
-    (await succeeds(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
+    (await didCommandSucceed(cluster.kubectl(["wait", "nodes", "--all", "--for=condition=Ready"]))) &&
     (await readyControllers(cluster).catch(() => [])).length === controllerReplicas
   await pollUntil("all controllers and nodes to be ready", startMs, isReady, 2_000)
 }

@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { deadNodeReason } from "../../kubernetes/client/pod-readiness.ts"
+import { deadNodeConditionReason } from "../../kubernetes/client/pod-readiness.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
 import { withParentDeathSignal } from "../../dev-cluster/process.ts"
 
@@ -11,5 +11,5 @@ export function watchFencedPods({ layout, processes }: DevCluster): () => number
   const name = "pod-writes"
   const { namespace } = layout.controlPlane
   processes.start({ name, namespace, ...withParentDeathSignal("etcdctl", ["watch", "--prefix", "/registry/pods/"]) })
-  return () => fs.readFileSync(`${layout.directory}/${name}.log`, "latin1").split(deadNodeReason).length - 1
+  return () => fs.readFileSync(`${layout.directory}/${name}.log`, "latin1").split(deadNodeConditionReason).length - 1
 }

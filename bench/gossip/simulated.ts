@@ -2,9 +2,9 @@ import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import type { GossipCommand } from "../../cluster/messages.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { simulate } from "../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem } from "../../supervision/system.ts"
-import type { Environment } from "../../supervision/environment.ts"
+import { createSimulator } from "../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem } from "../../supervision/system.ts"
+import type { ActorEnvironment } from "../../supervision/environment.ts"
 import type { RingMeasurement } from "./ring.ts"
 
 const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
@@ -16,7 +16,7 @@ const tcpHeaderBytes = 66
 
 /** Measures a ring on virtual time. The CPU time is that of this process, so it includes the simulator. */
 export async function simulatedRing(size: number, seconds: number): Promise<RingMeasurement> {
-  const sim = simulate(1)
+  const sim = createSimulator(1)
   let [bytes, packets] = [0, 0]
   const count = (length: number, more = 1) => {
     bytes += length
@@ -25,7 +25,7 @@ export async function simulatedRing(size: number, seconds: number): Promise<Ring
   const address = (i: number) => `10.${i >> 16}.${(i >> 8) & 255}.${(i & 255) + 1}`
   for (let i = 0; i < size; i++) {
     const environment = counting(sim.environment(`node-${i}`, { addresses: [address(i)] }), count)
-    const system = startSystem({ name: `node-${i}`, environment, log: silent })
+    const system = startActorSystem({ name: `node-${i}`, environment, log: silent })
     const config: GossipConfig = {
       name: `node-${i}`,
       bindAddress: address(i),
@@ -45,7 +45,7 @@ export async function simulatedRing(size: number, seconds: number): Promise<Ring
   return { bytes: bytes - before.bytes, packets: packets - before.packets, cpuSeconds: (user + system) / 1e6 }
 }
 
-function counting(environment: Environment, count: (bytes: number, packets?: number) => void): Environment {
+function counting(environment: ActorEnvironment, count: (bytes: number, packets?: number) => void): ActorEnvironment {
   const { network } = environment
   return {
     ...environment,

@@ -6,10 +6,10 @@ import tls from "node:tls"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { encodeMessage } from "../../protocols/memberlist/message.ts"
+import { encodeGossipUdpMessage } from "../../protocols/memberlist/message.ts"
 import { memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
-import { buildUnsolicitedFrame } from "../../protocols/ndp/advertisement.ts"
-import { encodeCompound, encodeCompressed } from "../../protocols/memberlist/wrapping.ts"
+import { buildUnsolicitedAdvertisementFrame } from "../../protocols/ndp/advertisement.ts"
+import { encodeCompoundMessage, compressGossipMessage } from "../../protocols/memberlist/wrapping.ts"
 
 const [kind = "", address = "", portText = "", secondsText = "", ...more] = process.argv.slice(2)
 const port = Number(portText)
@@ -59,7 +59,7 @@ async function forgedClaims(text: string): Promise<void> {
   if (!opened.ok) throw new Error(opened.error.message)
   for (let i = 0; lasts(); await pause(10))
     for (const end = i + 20; i < end; i++)
-      opened.value.send(buildUnsolicitedFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
+      opened.value.send(buildUnsolicitedAdvertisementFrame(Uint8Array.of(2, 0, 0, 9, (i >> 8) & 255, i & 255), claimed))
 }
 
 /** Returns an encrypted stream frame of the given size without its last octet. */
@@ -72,12 +72,12 @@ function unfinishedFrame(bytes: number): Buffer {
 const frames = [unfinishedFrame(20 << 20), unfinishedFrame(128 << 10)]
 /** Forged alive messages, 250 in a packet of 2 KiB. */
 const manyMembers = (from: number): Uint8Array =>
-  encodeCompressed(
-    encodeCompound(
+  compressGossipMessage(
+    encodeCompoundMessage(
       Array.from({ length: 250 }, (_, i) => {
         const addr = Uint8Array.of(10, 0, (from + i) >> 8, (from + i) & 255)
         const node = `made-up-${from + i}`
-        return encodeMessage({
+        return encodeGossipUdpMessage({
           kind: "alive",
           node,
           incarnation: 1,
@@ -98,7 +98,7 @@ const attacks: Readonly<Record<string, () => Promise<void>>> = {
   dead: () =>
     datagrams(
       20,
-      names.map((node) => encodeMessage({ kind: "dead", node, from: "forger", incarnation: 0xffff_ffff })),
+      names.map((node) => encodeGossipUdpMessage({ kind: "dead", node, from: "forger", incarnation: 0xffff_ffff })),
     ),
   array: () =>
     connections(16, (socket) => {

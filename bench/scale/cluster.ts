@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process"
 import { dirname, join } from "node:path"
 import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/programs/api-server.ts"
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
-import { loadCluster } from "../../kubernetes/client/load.ts"
+import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getCollectionPath, type LabObject } from "../../lab/kube.ts"
+import { getCollectionPath, type LabKubernetesObject } from "../../lab/kube.ts"
 import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
@@ -30,7 +30,7 @@ export async function startBenchCluster() {
   const found = await findApiServerBinaries()
   if (typeof found === "string") throw new Error(found)
   const server = await startKubeApiServer(found)
-  const loaded = await loadCluster({ kubeconfig: server.kubeconfig })
+  const loaded = await loadApiServerClient({ kubeconfig: server.kubeconfig })
   if (!loaded.ok) throw new Error(loaded.error)
   const client = loaded.value
   // The server refuses requests while a CRD is not established, and when it is overloaded.
@@ -46,7 +46,7 @@ export async function startBenchCluster() {
     )
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
-  const create = (object: LabObject) =>
+  const create = (object: LabKubernetesObject) =>
     post(getCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
   const patch = (path: string, body: unknown) =>
     request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
@@ -62,14 +62,14 @@ export async function startBenchCluster() {
   for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
-  const pathOf = (object: LabObject) =>
+  const pathOf = (object: LabKubernetesObject) =>
     `${getCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
-  async function storeCopies(prefix: string, [first, ...others]: readonly LabObject[]): Promise<void> {
+  async function storeCopies(prefix: string, [first, ...others]: readonly LabKubernetesObject[]): Promise<void> {
     if (first === undefined) return
     const answer = await client.request({ verb: "get", path: pathOf(first), resource: "bench" })
     if (!answer.ok) throw new Error(answer.error.message)
-    const stored = answer.value as LabObject
+    const stored = answer.value as LabKubernetesObject
     await putObjects(
       etcdSocket,
       prefix,
@@ -134,7 +134,7 @@ type ServiceType = "LoadBalancer" | "ClusterIP"
 const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
-const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabObject => ({
+const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabKubernetesObject => ({
   ...buildService(nameOf(index)),
   spec: {
     type,
@@ -164,7 +164,7 @@ const ipAddressObject = (index: number) => ({
   spec: { parentRef: { group: "", resource: "services", namespace: "default", name: nameOf(index) } },
 })
 
-const sliceObject = (index: number, onlyOn?: number): LabObject => ({
+const sliceObject = (index: number, onlyOn?: number): LabKubernetesObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: nameOf(index), namespace: "default", labels: { "kubernetes.io/service-name": nameOf(index) } },
@@ -187,7 +187,7 @@ const images = Array.from({ length: 30 }, (_, i) => ({
   sizeBytes: 50_000_000 + i,
 }))
 
-const nodeObject = (index: number): LabObject => ({
+const nodeObject = (index: number): LabKubernetesObject => ({
   apiVersion: "v1",
   kind: "Node",
   metadata: {

@@ -23,7 +23,7 @@ export interface Program {
 
 async function writeBundle(project: string, directory: string): Promise<void> {
   const image = (await import(path.join(project, "deploy/image/program.ts"))) as typeof imageProgram
-  for (const file of await image.bundleProgram(project)) {
+  for (const file of await image.bundleTroupeProgram(project)) {
     if (!("content" in file)) continue
     fs.mkdirSync(path.dirname(path.join(directory, file.path)), { recursive: true })
     fs.writeFileSync(path.join(directory, file.path), file.content)

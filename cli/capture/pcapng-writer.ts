@@ -1,11 +1,15 @@
 import type { CapturedFrame } from "../../actors/capture/messages.ts"
-import { encodeInterfaceDescription, encodePacketBlock, encodeSectionHeader } from "../../protocols/pcapng/blocks.ts"
+import {
+  encodePcapngInterfaceBlock,
+  encodePcapngPacketBlock,
+  encodePcapngSectionHeader,
+} from "../../protocols/pcapng/blocks.ts"
 
 /** Speakers truncate frames to this length. */
 const maxFrameBytes = 2048
 
 /** A captured frame with the node that captured it. */
-export interface NodeFrame extends CapturedFrame {
+export interface FrameCapturedOnNode extends CapturedFrame {
   readonly node: string
 }
 
@@ -16,13 +20,13 @@ export class PcapngWriter {
 
   constructor(write: (bytes: Uint8Array) => void) {
     this.#write = write
-    write(encodeSectionHeader())
+    write(encodePcapngSectionHeader())
   }
 
   /** Writes the frames in time order. */
-  add(frames: readonly NodeFrame[]): void {
+  add(frames: readonly FrameCapturedOnNode[]): void {
     for (const { node, interface: name, atMs, bytes } of frames.toSorted((a, b) => a.atMs - b.atMs))
-      this.#write(encodePacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
+      this.#write(encodePcapngPacketBlock(this.#getInterfaceId(`${node} ${name}`), atMs, Buffer.from(bytes, "base64")))
   }
 
   #getInterfaceId(name: string): number {
@@ -30,7 +34,7 @@ export class PcapngWriter {
     if (known !== undefined) return known
     const number = this.#numbers.size
     this.#numbers.set(name, number)
-    this.#write(encodeInterfaceDescription(name, maxFrameBytes))
+    this.#write(encodePcapngInterfaceBlock(name, maxFrameBytes))
     return number
   }
 }

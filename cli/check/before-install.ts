@@ -9,7 +9,7 @@ import {
 } from "../../kubernetes/client/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
-import { checkEnvironment } from "../migrate/environment.ts"
+import { checkClusterEnvironment } from "../migrate/environment.ts"
 
 export interface PreInstallFacts {
   readonly objects: readonly JsonObject[]
@@ -71,7 +71,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
       "MetalLB or Troupe is already installed. Check the migration first",
       "troupe migrate check",
     )
-  yield* checkEnvironment(objects)
+  yield* checkClusterEnvironment(objects)
   const daemons = listKind("DaemonSet").map((daemonSet) => asString(getObjectAt(daemonSet, "metadata")["name"]))
   const definitions = listKind("CustomResourceDefinition").map((crd) => asString(getObjectAt(crd, "metadata")["name"]))
   const cni = daemons.includes("calico-node")

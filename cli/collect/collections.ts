@@ -1,19 +1,19 @@
-import type { Collection } from "../../kubernetes/client/collections.ts"
+import type { ResourceCollection } from "../../kubernetes/client/collections.ts"
 
-export interface ArchivedCollection extends Collection {
+export interface SupportArchiveCollection extends ResourceCollection {
   /** File name in the archive. */
   readonly file: string
 }
 
 /** Returns the collections that go into the archive. */
-export function listArchivedCollections(namespace: string): readonly ArchivedCollection[] {
+export function listSupportArchiveCollections(namespace: string): readonly SupportArchiveCollection[] {
   const createCollection = (
     apiVersion: string,
     resource: string,
     kind: string,
     isNamespaced: boolean,
-    rest: Partial<ArchivedCollection> = {},
-  ): ArchivedCollection => {
+    rest: Partial<SupportArchiveCollection> = {},
+  ): SupportArchiveCollection => {
     const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`
     const path = `${root}${isNamespaced ? `/namespaces/${namespace}` : ""}/${resource}`
     return { path, resource, kind, apiVersion, file: resource, ...rest }

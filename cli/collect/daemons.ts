@@ -1,10 +1,10 @@
 import http from "node:http"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { readTail } from "../../admin/connect/log-text.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import { readStreamTail } from "../../admin/connect/log-text.ts"
 
 /** A daemon and its transports, in order of preference. */
-export interface DaemonToCollect {
+export interface DaemonWithDebugTransports {
   readonly name: string
   readonly transports: readonly DebugTransport[]
 }
@@ -34,7 +34,7 @@ const debugPaths = {
   "metrics.txt": "/metrics",
 } as const
 
-export interface DaemonFiles {
+export interface DaemonDebugFiles {
   readonly files: Readonly<Record<string, string>>
   readonly failures: readonly string[]
 }
@@ -61,7 +61,10 @@ async function addStatusPages(
 }
 
 /** Reads all debug paths of a daemon over the first transport that works. */
-export async function collectDaemon({ name, transports }: DaemonToCollect): Promise<DaemonFiles> {
+export async function collectDaemonDebugFiles({
+  name,
+  transports,
+}: DaemonWithDebugTransports): Promise<DaemonDebugFiles> {
   const failures: string[] = []
   for (const transport of transports) {
     const files: Record<string, string> = {}
@@ -86,20 +89,20 @@ export async function collectDaemon({ name, transports }: DaemonToCollect): Prom
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const createSocketTransport = (socketPath: string): DebugTransport => ({
+export const createDebugSocketTransport = (socketPath: string): DebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const createTcpTransport = (host: string, port: number): DebugTransport => ({
+export const createHealthPortTransport = (host: string, port: number): DebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
 
 /** Connects to a Pod's health port by port forwarding, which needs `create pods/portforward`. */
 export const createPortForwardTransport = (
-  cluster: Pick<Cluster, "forward">,
+  cluster: Pick<ApiServerClient, "forward">,
   namespace: string,
   pod: string,
   port: number,
@@ -119,8 +122,8 @@ export const createPortForwardTransport = (
 })
 
 /** Connects to a Pod's health port through the API server's proxy, which needs `get pods/proxy`. */
-export const createProxyTransport = (
-  cluster: Pick<Cluster, "open">,
+export const createPodProxyTransport = (
+  cluster: Pick<ApiServerClient, "open">,
   namespace: string,
   pod: string,
   port: number,
@@ -139,7 +142,7 @@ export const createProxyTransport = (
       return isFromDaemon ? { status: error.status, body: `${error.message}\n` } : { failure: error.message }
     }
     try {
-      return { status: 200, body: (await readTail(opened.value, bodyLimitBytes)).text }
+      return { status: 200, body: (await readStreamTail(opened.value, bodyLimitBytes)).text }
     } catch {
       return { failure: "the response was interrupted" }
     }
@@ -158,7 +161,7 @@ function request(options: http.RequestOptions): Promise<DebugResult> {
         signal: AbortSignal.timeout(timeoutMs),
       }),
       (response) => {
-        readTail(response, bodyLimitBytes).then(
+        readStreamTail(response, bodyLimitBytes).then(
           ({ text, omittedBytes }) =>
             resolve(
               omittedBytes > 0

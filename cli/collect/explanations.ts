@@ -1,7 +1,7 @@
 import { type JsonObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
-import { describeExplanation } from "../commands/explain.ts"
-import { createObjectSet } from "../../admin/manifests/objects.ts"
-import { createExplainer, type ExplainOptions } from "../../admin/planning/explain.ts"
+import { describeServiceExplanation } from "../commands/explain.ts"
+import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import { createServiceExplainer, type ExplainServiceOptions } from "../../admin/planning/explain.ts"
 import { getServiceKey } from "../../admin/connect/select-services.ts"
 
 /** Maximum number of Services to explain. */
@@ -10,7 +10,7 @@ const limit = 200
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
 export function explainAllServices(
   all: readonly JsonObject[],
-  options: ExplainOptions,
+  options: ExplainServiceOptions,
 ): {
   readonly files: readonly { readonly name: string; readonly content: string }[]
   readonly failures: readonly string[]
@@ -28,10 +28,10 @@ export function explainAllServices(
     failures.push(`explain: ${services.length - limit} of ${services.length} Services are left out`)
   if (services.length === 0) return { files, failures }
   try {
-    const explain = createExplainer(createObjectSet(all, options.installNamespace), options)
+    const explain = createServiceExplainer(createKubernetesObjectMap(all, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
-      if (explanation) files.push({ name: `${key}.txt`, content: `${describeExplanation(explanation)}\n` })
+      if (explanation) files.push({ name: `${key}.txt`, content: `${describeServiceExplanation(explanation)}\n` })
     }
   } catch (error) {
     // Invalid objects must not prevent the rest of the archive.

@@ -1,10 +1,10 @@
 import type { TroupeCommand } from "../command.ts"
-import { addClusterScopedOptions, addInstallationOptions } from "../connect-options.ts"
+import { addIgnoredNamespaceOptions, addInstallationOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
-  addClusterScopedOptions(
+  addIgnoredNamespaceOptions(
     addInstallationOptions(
       addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
     ),
@@ -14,8 +14,8 @@ export function addAddressesCommands(program: TroupeCommand, exit: (code: number
 Also works in a cluster that runs MetalLB.
 
 Exit code: 0 exported; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runExportCommand(options)))
-  addClusterScopedOptions(
+    .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesExportCommand(options)))
+  addIgnoredNamespaceOptions(
     addInstallationOptions(
       addresses.command("import").description("Reserve the addresses in an export file for their Services"),
     ),
@@ -26,5 +26,5 @@ Exit code: 0 exported; 1 the cluster could not be read.`)
 Run it before you create the Services or the pools. A Service that already has an address keeps it.
 
 Exit code: 0 all imported; 2 some were skipped; 1 the file is invalid, or the cluster could not be updated.`)
-    .action(async (options) => exit(await (await import("./addresses.ts")).runImportCommand(options)))
+    .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesImportCommand(options)))
 }

@@ -4,7 +4,7 @@ import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import { formatAddressRecords, parseAddressRecords } from "../../config/address-records.ts"
+import { formatAddressRetentionRecords, parseAddressRetentionRecords } from "../../config/address-records.ts"
 
 interface AddressesOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -14,9 +14,9 @@ interface AddressesOptions extends ClusterOptions {
  * Runs `troupe addresses export` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function runExportCommand(options: AddressesOptions): Promise<number> {
+export async function runAddressesExportCommand(options: AddressesOptions): Promise<number> {
   const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
-  print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRecords(records)}`.trimEnd())
+  print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRetentionRecords(records)}`.trimEnd())
   return exitCode.ok
 }
 
@@ -24,10 +24,12 @@ export async function runExportCommand(options: AddressesOptions): Promise<numbe
  * Runs `troupe addresses import` and returns the exit code.
  * @throws {UserError} if the file is invalid, or the cluster cannot be updated.
  */
-export async function runImportCommand(options: AddressesOptions & { readonly filename: string }): Promise<number> {
+export async function runAddressesImportCommand(
+  options: AddressesOptions & { readonly filename: string },
+): Promise<number> {
   const [source] = await readManifestSources([options.filename], false)
   const { name, text } = source ?? { name: options.filename, text: "" }
-  const { records, invalidLines } = parseAddressRecords(text)
+  const { records, invalidLines } = parseAddressRetentionRecords(text)
   if (invalidLines.length > 0)
     throw new UserError(
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,

@@ -1,10 +1,10 @@
-import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { parseResourceArgument } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addInstallationOptions, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
+import { addInstallationOptions, addServiceFilterOptions, daemonSelectionHelp } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceOptions(addInstallationOptions(program.command("capture <target...>")))
+  addServiceFilterOptions(addInstallationOptions(program.command("capture <target...>")))
     .description("Capture an address's ARP, NDP, BGP and BFD packets")
     .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")
     .option("--nodes <names>", "Capture only on these nodes (comma-separated)")
@@ -24,7 +24,10 @@ Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --
 Exit code: 0 all nodes captured; 1 a node did not.`)
     .action(async (words: string[], options) =>
       exit(
-        await (await import("./capture.ts")).runCaptureCommand(parseCommandTarget(words, ["service", "peer"]), options),
+        await (await import("./capture.ts")).runCaptureCommand(
+          parseResourceArgument(words, ["service", "peer"]),
+          options,
+        ),
       ),
     )
 }

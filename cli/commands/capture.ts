@@ -2,18 +2,18 @@ import { randomBytes } from "node:crypto"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import { parseIp } from "../../protocols/ip.ts"
-import { type NodeFrame, PcapngWriter } from "../capture/pcapng-writer.ts"
+import { type FrameCapturedOnNode, PcapngWriter } from "../capture/pcapng-writer.ts"
 import { UsageError, UserError } from "../../common/user-error.ts"
-import { fetchCapture, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
+import { fetchCapturedFrames, fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import type { CommandTarget } from "../../admin/connect/target.ts"
-import { fetchServices, getIngressAddresses, type ServiceScope } from "../../admin/connect/select-services.ts"
+import type { ResourceArgument } from "../../admin/connect/target.ts"
+import { fetchServices, getIngressAddresses, type ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 import { createStopSignal } from "../waiting.ts"
 
-export interface CaptureOptions extends DaemonOptions, ServiceScope {
+export interface CaptureCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
   readonly write?: string
   readonly nodes?: string
   readonly seconds?: string
@@ -28,12 +28,12 @@ const responseTimeoutMs = 20_000
  * Runs `troupe capture` and returns the exit code.
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
-export async function runCaptureCommand(target: CommandTarget, options: CaptureOptions): Promise<number> {
+export async function runCaptureCommand(target: ResourceArgument, options: CaptureCommandOptions): Promise<number> {
   const maxPackets = parsePositiveInteger("--packets", options.packets)
   const seconds =
     options.seconds === undefined ? Number.POSITIVE_INFINITY : parsePositiveInteger("--seconds", options.seconds)
   const write = createWriter(options.write)
-  return withDaemons(options, async ({ daemons, missing }) => {
+  return withSelectedDaemons(options, async ({ daemons, missing }) => {
     const speakers = selectSpeakers(daemons, options.nodes)
     const address = await resolveTargetAddress(target, speakers, options)
     const signal = createStopSignal()
@@ -46,11 +46,11 @@ export async function runCaptureCommand(target: CommandTarget, options: CaptureO
     while (!signal.aborted && packets < maxPackets) {
       const isLast = performance.now() >= endMs
       const refusing = new Set<string>()
-      const frames: NodeFrame[] = []
+      const frames: FrameCapturedOnNode[] = []
       await Promise.all(
         speakers.map(async ({ name: node, at }) => {
           try {
-            const response = await fetchCapture(at, id, address)
+            const response = await fetchCapturedFrames(at, id, address)
             dropped += response.dropped
             lastResponseMs = performance.now()
             if (response.problem === undefined) problems.delete(node)
@@ -118,9 +118,9 @@ function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): 
 
 /** Resolves the target to an address. A name without a type is a BGPPeer if one exists, and otherwise a Service. */
 async function resolveTargetAddress(
-  { type, name }: CommandTarget,
+  { type, name }: ResourceArgument,
   speakers: readonly Daemon[],
-  options: CaptureOptions,
+  options: CaptureCommandOptions,
 ): Promise<string> {
   if (name === undefined) throw new UsageError("Name an address, a Service or a BGPPeer.")
   const isService = type === "service" || (type === undefined && options.namespace !== undefined)

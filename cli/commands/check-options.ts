@@ -12,5 +12,5 @@ Checks the versions of Kubernetes and the nodes, your rights, host ports in use,
 that use BGP. Changes nothing.
 
 Exit code: 0 ready; 2 action is needed first; 1 the cluster could not be read.`)
-    .action(async (options) => exit(await (await import("./check.ts")).runCheckCommand(options)))
+    .action(async (options) => exit(await (await import("./check.ts")).runPreInstallCheckCommand(options)))
 }

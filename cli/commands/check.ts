@@ -1,6 +1,6 @@
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type Collection,
+  type ResourceCollection,
   configMapCollection,
   namespaceCollection,
   nodeCollection,
@@ -18,13 +18,13 @@ import { type MigrationFinding, formatFindingSection } from "../migrate/finding.
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface CheckOptions extends ClusterOptions {
+export interface PreInstallCheckOptions extends ClusterOptions {
   readonly output: OutputFormat
 }
 
-const wanted: readonly Collection[] = [
+const wanted: readonly ResourceCollection[] = [
   nodeCollection,
   namespaceCollection,
   defineCollection("v1", "pods", "Pod"),
@@ -47,7 +47,7 @@ const created = [
  * Runs `troupe check --pre` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read.
  */
-export function runCheckCommand(options: CheckOptions): Promise<number> {
+export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
@@ -68,14 +68,14 @@ export function runCheckCommand(options: CheckOptions): Promise<number> {
       }),
     ]
     const isReady = findings.every(({ impact }) => impact !== "first")
-    if (isStructuredOutput(options.output)) printStructured(options.output, { ready: isReady, findings })
-    else print(describeFindings(findings))
+    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { ready: isReady, findings })
+    else print(describePreInstallFindings(findings))
     return isReady ? exitCode.ok : exitCode.failed
   })
 }
 
 /** Returns true only if a SelfSubjectAccessReview explicitly denies the right. */
-async function isDenied(cluster: Cluster, group: string, resource: string): Promise<boolean> {
+async function isDenied(cluster: ApiServerClient, group: string, resource: string): Promise<boolean> {
   const answer = await cluster.request({
     verb: "create",
     path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
@@ -90,7 +90,7 @@ async function isDenied(cluster: Cluster, group: string, resource: string): Prom
 }
 
 /** Formats the result of `troupe check --pre`. */
-export function describeFindings(findings: readonly MigrationFinding[]): string {
+export function describePreInstallFindings(findings: readonly MigrationFinding[]): string {
   const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"

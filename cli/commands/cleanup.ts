@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import type { ApiRequest, Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiRequest, ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type Collection,
+  type ResourceCollection,
   nodeCollection,
   serviceCollection,
   crdCollection,
@@ -16,7 +16,7 @@ import { printError, print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
 
-export interface CleanupOptions extends ClusterOptions {
+export interface CleanupCommandOptions extends ClusterOptions {
   readonly troupeNamespace: string
   readonly yes?: boolean
 }
@@ -39,7 +39,7 @@ const staleMs = 60_000
  * Runs `troupe cleanup` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
  */
-export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): Promise<number> {
+export function runCleanupCommand({ yes = false, ...options }: CleanupCommandOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
@@ -60,15 +60,18 @@ export function runCleanupCommand({ yes = false, ...options }: CleanupOptions): 
   })
 }
 
-async function listLeftovers(cluster: Pick<Cluster, "request">, namespace: string): Promise<readonly Leftover[]> {
-  const leases: Collection = {
+async function listLeftovers(
+  cluster: Pick<ApiServerClient, "request">,
+  namespace: string,
+): Promise<readonly Leftover[]> {
+  const leases: ResourceCollection = {
     path: `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`,
     resource: "leases",
     kind: "Lease",
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const listAll = (collection: Collection) => listCollectionOrThrow(cluster, collection)
+  const listAll = (collection: ResourceCollection) => listCollectionOrThrow(cluster, collection)
   const held = await listAll(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)
@@ -98,7 +101,7 @@ function isHeld(lease: JsonObject): boolean {
   return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
 }
 
-const toDeletion = ({ path, resource, kind }: Collection, object: JsonObject): Leftover => {
+const toDeletion = ({ path, resource, kind }: ResourceCollection, object: JsonObject): Leftover => {
   const name = asString(getObjectAt(object, "metadata")["name"])
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }

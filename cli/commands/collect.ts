@@ -2,29 +2,29 @@ import fs from "node:fs"
 import { stringify } from "yaml"
 import pkg from "../../package.json" with { type: "json" }
 import { parseDurationMs } from "../../common/duration.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { stringifyExactJson } from "../../common/exact-json.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { loadCluster } from "../../kubernetes/client/load.ts"
+import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { getLabDirectory } from "../../admin/connect/local-labs.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type SupportArchive, startSupportArchive } from "../collect/archive.ts"
 import {
-  collectDaemon,
-  createTcpTransport,
+  collectDaemonDebugFiles,
+  createHealthPortTransport,
   createPortForwardTransport,
-  createProxyTransport,
-  createSocketTransport,
-  type DaemonToCollect,
+  createPodProxyTransport,
+  createDebugSocketTransport,
+  type DaemonWithDebugTransports,
 } from "../collect/daemons.ts"
 import { explainAllServices } from "../collect/explanations.ts"
-import { readLocalFiles } from "../collect/local.ts"
-import { readTail, withTruncationNote } from "../../admin/connect/log-text.ts"
-import { type DaemonPod, selectDaemonPods, readLog } from "../../admin/connect/pods.ts"
+import { readHostNetworkState } from "../collect/local.ts"
+import { readStreamTail, withTruncationNote } from "../../admin/connect/log-text.ts"
+import { type DaemonPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
 import { redactObject, redactText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
-import { listArchivedCollections } from "../collect/collections.ts"
+import { listSupportArchiveCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
@@ -32,7 +32,7 @@ import { printError, describeSystemError } from "../../common/output.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
-export interface CollectOptions extends ClusterOptions {
+export interface CollectCommandOptions extends ClusterOptions {
   readonly troupeNamespace: string
   readonly out?: string
   readonly since?: string
@@ -55,7 +55,7 @@ interface CollectContext {
  * Runs `troupe collect` and returns the exit code. Missing parts do not fail the command.
  * @throws {UserError} if a flag is invalid, or the archive cannot be written.
  */
-export async function runCollectCommand(options: CollectOptions): Promise<number> {
+export async function runCollectCommand(options: CollectCommandOptions): Promise<number> {
   const sinceSeconds = parseSinceSeconds(options.since)
   const logLimitBytes = parseMibAsBytes("--max-log-size", options.maxLogSize)
   const limitBytes = parseMibAsBytes("--max-size", options.maxSize)
@@ -95,9 +95,9 @@ function discard(file: string): void {
 
 async function collectAll(
   context: CollectContext,
-  options: CollectOptions,
+  options: CollectCommandOptions,
   lab: string | undefined,
-  connection: Cluster | undefined,
+  connection: ApiServerClient | undefined,
   now: Date,
 ): Promise<void> {
   const { namespace } = context
@@ -120,9 +120,12 @@ async function collectAll(
   if (cluster && lab === undefined) for (const pod of pods) await addLogs(context, cluster, pod)
   if (lab !== undefined) await addLabLogs(context, lab)
   const daemons = [
-    ...(options.socket ?? []).map((path) => ({ name: getSocketName(path), transports: [createSocketTransport(path)] })),
+    ...(options.socket ?? []).map((path) => ({
+      name: getSocketName(path),
+      transports: [createDebugSocketTransport(path)],
+    })),
     ...(lab === undefined ? [] : listLabDaemons(context, lab)),
-    ...(options.local ? [{ name: "local", transports: [createTcpTransport("127.0.0.1", 17472)] }] : []),
+    ...(options.local ? [{ name: "local", transports: [createHealthPortTransport("127.0.0.1", 17472)] }] : []),
     ...(cluster && lab === undefined
       ? pods.filter(({ isRunning }) => isRunning).map(createPodConnector(cluster, namespace))
       : []),
@@ -152,8 +155,8 @@ const sanitizePath = (name: string): string =>
 
 function describeCollection(
   { namespace }: CollectContext,
-  options: CollectOptions,
-  cluster: Cluster | undefined,
+  options: CollectCommandOptions,
+  cluster: ApiServerClient | undefined,
   kubernetes: unknown,
   now: Date,
 ): string {
@@ -176,9 +179,12 @@ interface ObjectsOfFile {
   readonly objects: readonly JsonObject[]
 }
 
-async function readObjects(cluster: Cluster, { namespace, errors }: CollectContext): Promise<readonly ObjectsOfFile[]> {
+async function readObjects(
+  cluster: ApiServerClient,
+  { namespace, errors }: CollectContext,
+): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
-  for (const wanted of listArchivedCollections(namespace)) {
+  for (const wanted of listSupportArchiveCollections(namespace)) {
     const found = await listCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
@@ -194,7 +200,7 @@ async function addObjects(context: CollectContext, file: string, items: readonly
     const list = { apiVersion: "v1", kind: "List", items }
     await add(context, `objects/${file}.yaml`, stringify(list, { lineWidth: 0, aliasDuplicateObjects: false }))
   } else {
-    const lines = items.map(stringifyExactJson).join(",\n")
+    const lines = items.map(stringifyLosslessJson).join(",\n")
     await add(context, `objects/${file}.json`, `{"apiVersion":"v1","kind":"List","items":[\n${lines}\n]}\n`)
   }
 }
@@ -209,12 +215,16 @@ async function addExplanations(context: CollectContext, all: readonly JsonObject
   context.errors.push(...result.failures)
 }
 
-async function addLogs(context: CollectContext, cluster: Cluster, pod: DaemonPod): Promise<void> {
+async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: DaemonPod): Promise<void> {
   const { namespace, sinceSeconds, logLimitBytes: limitBytes, errors } = context
   for (const container of pod.containers) {
     for (const isPrevious of pod.restarted.has(container) ? [false, true] : [false]) {
       const name = `pods/${pod.name}/${container}${isPrevious ? ".previous" : ""}.log`
-      const read = await readLog(cluster, pod.name, container, isPrevious, { namespace, sinceSeconds, limitBytes })
+      const read = await readContainerLog(cluster, pod.name, container, isPrevious, {
+        namespace,
+        sinceSeconds,
+        limitBytes,
+      })
       if ("failure" in read) errors.push(`${name}: ${read.failure}`)
       else await add(context, name, redactAndRecord(context, read.text))
     }
@@ -223,7 +233,7 @@ async function addLogs(context: CollectContext, cluster: Cluster, pod: DaemonPod
 
 async function addLabLogs(context: CollectContext, directory: string): Promise<void> {
   for (const file of listFiles(directory, ".log")) {
-    const tail = await readTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
+    const tail = await readStreamTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
     await add(context, `pods/${file}`, redactAndRecord(context, withTruncationNote(tail)))
   }
 }
@@ -235,12 +245,12 @@ const createSecretRecorder =
   (secret: string, isCertain: boolean): void =>
     scrubber.add(secret, isCertain)
 
-function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonToCollect[] {
+function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugTransports[] {
   const sockets = listFiles(directory, ".debug.sock")
   if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
   return sockets.map((file) => ({
     name: getSocketName(file),
-    transports: [createSocketTransport(`${directory}/${file}`)],
+    transports: [createDebugSocketTransport(`${directory}/${file}`)],
   }))
 }
 
@@ -262,31 +272,31 @@ function listFiles(directory: string, ending: string): readonly string[] {
  * port forwarding can reach it.
  */
 const createPodConnector =
-  (cluster: Cluster, namespace: string) =>
-  ({ name, component, healthPort }: DaemonPod): DaemonToCollect => ({
+  (cluster: ApiServerClient, namespace: string) =>
+  ({ name, component, healthPort }: DaemonPod): DaemonWithDebugTransports => ({
     name,
     transports: [
       createPortForwardTransport(cluster, namespace, name, healthPort),
-      ...(component === "controller" ? [createProxyTransport(cluster, namespace, name, healthPort)] : []),
+      ...(component === "controller" ? [createPodProxyTransport(cluster, namespace, name, healthPort)] : []),
     ],
   })
 
-async function addDaemon(context: CollectContext, daemon: DaemonToCollect): Promise<void> {
-  const { files, failures } = await collectDaemon(daemon)
+async function addDaemon(context: CollectContext, daemon: DaemonWithDebugTransports): Promise<void> {
+  const { files, failures } = await collectDaemonDebugFiles(daemon)
   for (const [file, content] of Object.entries(files))
     await add(context, `daemons/${daemon.name}/${file}`, redactAndRecord(context, content))
   context.errors.push(...failures.map((failure) => `daemons/${failure}`))
 }
 
 async function addLocal(context: CollectContext): Promise<void> {
-  for await (const { file, content, failure } of readLocalFiles(context.logLimitBytes)) {
+  for await (const { file, content, failure } of readHostNetworkState(context.logLimitBytes)) {
     if (content !== undefined) await add(context, `local/${file}`, content)
     if (failure !== undefined) context.errors.push(`local/${file}: ${failure}`)
   }
 }
 
-async function connectToCluster(options: CollectOptions, { kubeconfig, context }: ClusterSelection) {
-  const cluster = await loadCluster(omitUndefined({ kubeconfig, context }))
+async function connectToCluster(options: CollectCommandOptions, { kubeconfig, context }: ClusterSelection) {
+  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig, context }))
   // Fail if the cluster cannot be loaded, unless --socket or --local provides another source of data.
   if (!cluster.ok && options.socket === undefined && options.local !== true) throw new UserError(cluster.error)
   return cluster

@@ -1,9 +1,9 @@
 import { pluralize } from "../../diagnosis/text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
-  type ObjectWithSource,
+  type ObjectWithFileLocation,
   checkManifests,
-  type ManifestReport,
+  type ManifestCheckReport,
   type ManifestFinding,
 } from "../../admin/manifests/check.ts"
 import { asString } from "../../kubernetes/client/json.ts"
@@ -15,7 +15,7 @@ import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 
 export interface ConfigCheckOptions extends ClusterOptions {
@@ -39,10 +39,14 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const installNamespace =
     options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, fileNamespace) : fileNamespace)
   const cluster = usesCluster
-    ? await (await import("../../admin/manifests/cluster.ts")).readCluster(options, installNamespace, "configuration")
+    ? await (await import("../../admin/manifests/cluster.ts")).connectAndListClusterObjects(
+        options,
+        installNamespace,
+        "configuration",
+      )
     : undefined
   const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
-  const present: readonly ObjectWithSource[] = (cluster?.objects ?? [])
+  const present: readonly ObjectWithFileLocation[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
   const isComplete = cluster !== undefined && cluster.warnings.length === 0
@@ -64,7 +68,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
         : `no ${metallbGroup} resource in ${filename.join(", ")}${describeKinds(parsed.manifests)}: nothing was checked`,
     )
   }
-  if (isStructuredOutput(output)) printStructured(output, whole)
+  if (isStructuredOutput(output)) printJsonOrYaml(output, whole)
   else print(describeReport(whole))
   return report.valid ? exitCode.ok : exitCode.failed
 }
@@ -76,7 +80,7 @@ function describeKinds(manifests: readonly Manifest[]): string {
   return kinds.length === 0 ? "" : ` (only ${kinds.slice(0, 5).join(", ")}${more})`
 }
 
-function describeReport({ valid, mode, resources, unrendered, findings }: ManifestReport): string {
+function describeReport({ valid, mode, resources, unrendered, findings }: ManifestCheckReport): string {
   const errors = findings.filter(({ severity }) => severity === "error").length
   const counted = [pluralize(errors, "error"), pluralize(findings.length - errors, "warning")]
   const success =

@@ -4,13 +4,13 @@ import type { TroupeCommand } from "../command.ts"
 import {
   addInstallationOptions,
   createLoadBalancerClassOption,
-  addServiceOptions,
+  addServiceFilterOptions,
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceOptions(addInstallationOptions(program.command("dashboard")))
+  addServiceFilterOptions(addInstallationOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
     .addOption(createLoadBalancerClassOption())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))

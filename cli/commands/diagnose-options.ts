@@ -4,12 +4,12 @@ import {
   addInstallationOptions,
   createLoadBalancerClassOption,
   createOutputOption,
-  addServiceOptions,
+  addServiceFilterOptions,
 } from "../connect-options.ts"
 
 /** Adds `troupe diagnose`. */
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceOptions(addInstallationOptions(program.command("diagnose [service...]")))
+  addServiceFilterOptions(addInstallationOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(createLoadBalancerClassOption())
     .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")

@@ -1,6 +1,6 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
-import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
+import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /**
@@ -10,9 +10,9 @@ import { UserError } from "../../common/user-error.ts"
  */
 export async function resolveDiagnoseTarget(
   words: readonly string[],
-  options: ClusterOptions & ServiceScope,
+  options: ClusterOptions & ServiceFilterOptions,
 ): Promise<{ readonly name?: string; readonly only?: ReadonlySet<string> }> {
-  const { name } = parseCommandTarget(words, ["service"])
+  const { name } = parseResourceArgument(words, ["service"])
   if (name === undefined && options.selector === undefined) return {}
   const keys = (await withCluster(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
   if (keys[0] === undefined) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)

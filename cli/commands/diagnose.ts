@@ -3,7 +3,7 @@ import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.
 import { print } from "../../common/output.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { summarizeChecks } from "../../diagnosis/summary.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { parseTimeoutMs, repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
@@ -37,7 +37,7 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
   )
   const width = Math.min(process.stdout.columns ?? 100, 120)
   const [only] = found
-  if (isStructuredOutput(output)) printStructured(output, name === undefined ? found : only)
+  if (isStructuredOutput(output)) printJsonOrYaml(output, name === undefined ? found : only)
   else if (name !== undefined && only !== undefined) print(describeDiagnosis(only, width, verbose))
   else print(describeDiagnoses(found, width, verbose))
   return exitCode

@@ -1,18 +1,18 @@
-import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addClusterScopedOptions, addDaemonOptions, createOutputOption } from "../connect-options.ts"
+import { addIgnoredNamespaceOptions, addDaemonSelectionOptions, createOutputOption } from "../connect-options.ts"
 
 const codes = "Exit code: 0 done, or started without --wait; 2 timed out; 1 refused, or the speaker did not respond."
 
 /** Returns the node that the arguments name. A single argument is a name, even if it is the word `node`. */
 const parseNodeName = (words: readonly string[]): string | undefined =>
-  parseCommandTarget(words, ["node"]).name ?? words[0]
+  parseResourceArgument(words, ["node"]).name ?? words[0]
 
 /** Adds `troupe drain` and `troupe undrain`. */
 export function addDrainCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
-    addClusterScopedOptions(addDaemonOptions(command))
+    addIgnoredNamespaceOptions(addDaemonSelectionOptions(command))
       .option("--wait", "Wait until the change has taken effect")
       .option("--timeout <duration>", "Time limit for --wait", "30s")
       .addOption(createOutputOption())

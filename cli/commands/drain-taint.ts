@@ -1,5 +1,5 @@
 import { drainTaint } from "../../decisions/announcement/node-eligibility.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { isObject, asArray, getObjectAt } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 
@@ -9,8 +9,8 @@ const tries = 5
  * Adds or removes the drain taint, and keeps other taints.
  * @throws {UserError} if the Node cannot be read or patched.
  */
-export async function taintForDrain(
-  cluster: Pick<Cluster, "request">,
+export async function setDrainTaint(
+  cluster: Pick<ApiServerClient, "request">,
   node: string,
   isDrained: boolean,
 ): Promise<void> {

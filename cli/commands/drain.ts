@@ -5,15 +5,15 @@ import { requestDrain } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { describeDrain } from "../../admin/status/drain.ts"
+import { describeDrainStatus } from "../../admin/status/drain.ts"
 import { parseTimeoutMs, type WaitOptions } from "../waiting.ts"
-import { taintForDrain } from "./drain-taint.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { setDrainTaint } from "./drain-taint.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-export interface DrainOptions extends DaemonOptions, WaitOptions {
+export interface DrainOptions extends DaemonSelectionOptions, WaitOptions {
   readonly undo?: boolean
   readonly force?: boolean
   readonly status?: boolean
@@ -31,7 +31,7 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
   if (named !== undefined && options.node !== undefined && named !== options.node)
     throw new UserError(`The argument ${named} conflicts with --node ${options.node}. Name only one node.`)
   const node = named ?? options.node
-  return withDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
+  return withSelectedDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
     const [silent] = missing
     if (silent !== undefined && node !== undefined) throw new UserError(silent)
     if (options.status === true && node === undefined) return printAllStatuses(daemons, missing, options.output)
@@ -48,8 +48,8 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
     }
     // Hide the Services and routes after an undrain, because the speaker has not yet decided what to announce.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
-    if (isStructuredOutput(options.output)) printStructured(options.output, shown)
-    else print(describeDrain(shown))
+    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, shown)
+    else print(describeDrainStatus(shown))
     if (options.wait !== true || isDone(status)) return exitCode.ok
     printError(`troupe: Timed out after ${options.timeout}. The operation continues.`)
     return exitCode.failed
@@ -64,8 +64,8 @@ async function printAllStatuses(
 ): Promise<number> {
   const speakers = daemons.filter(({ component }) => component !== "controller")
   const all = await Promise.all(speakers.map(({ at }) => requestDrain(at, "status", false)))
-  if (isStructuredOutput(output)) printStructured(output, all.length === 1 ? all[0] : all)
-  else print(all.map(describeDrain).join("\n"))
+  if (isStructuredOutput(output)) printJsonOrYaml(output, all.length === 1 ? all[0] : all)
+  else print(all.map(describeDrainStatus).join("\n"))
   for (const error of missing) printError(`troupe: ${error}`)
   return missing.length > 0 ? exitCode.unknown : exitCode.ok
 }
@@ -98,6 +98,6 @@ async function applyAction(
     const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
-  await withCluster(options, (cluster) => taintForDrain(cluster, name, action === "drain"))
+  await withCluster(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
   return requestDrain(at, "status", false)
 }

@@ -3,11 +3,11 @@ import { UserError } from "../../common/user-error.ts"
 import { fetchDeadNodes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
-import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface ExplainNodeOptions extends DaemonOptions {
+export interface ExplainNodeOptions extends DaemonSelectionOptions {
   readonly output: OutputFormat
 }
 
@@ -16,7 +16,7 @@ export interface ExplainNodeOptions extends DaemonOptions {
  * @throws {UserError} if no controller responds, or the node does not exist.
  */
 export async function runExplainNodeCommand(name: string, options: ExplainNodeOptions): Promise<number> {
-  const status = await withDaemons(options, async ({ daemons }) => {
+  const status = await withSelectedDaemons(options, async ({ daemons }) => {
     const controllers = daemons.filter(({ component }) => component === "controller")
     if (controllers.length === 0) throw new UserError("No controller is running.")
     for (const { at } of controllers) {
@@ -27,7 +27,7 @@ export async function runExplainNodeCommand(name: string, options: ExplainNodeOp
   })
   const node = status.nodes.find((verdict) => verdict.node === name)
   if (node === undefined) throw new UserError(`Node ${name} not found.`)
-  if (isStructuredOutput(options.output)) printStructured(options.output, node)
+  if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, node)
   else print(describeNode(node, status.fences))
   return node.dead ? exitCode.failed : exitCode.ok
 }

@@ -3,21 +3,21 @@ import { diagnose } from "../../diagnosis/diagnose.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
-import { type ClusterState, buildDiagnosisIndex } from "../../admin/diagnose/diagnosis-index.ts"
+import { type ObservedClusterState, buildDiagnosisInputIndex } from "../../admin/diagnose/diagnosis-index.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
-import { collectLiveState } from "../../admin/planning/live-state.ts"
+import { buildLiveSpeakerState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
-import { type ServiceScope, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
-import { type Daemon, withDaemons } from "../../admin/connect/daemons.ts"
+import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
+import { type Daemon, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { type CurrentObjects, readCurrentObjects, type ClusterOrFilesOptions } from "./plan.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { type CurrentClusterObjects, readCurrentObjects, type ClusterOrFilesOptions } from "./plan.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceScope {
+export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly socket?: readonly string[]
@@ -47,21 +47,21 @@ export async function runExplainServiceCommand(
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const all: FullExplanation[] = []
   for (const key of keys) all.push(await explainOne(key, present, options))
-  if (isStructuredOutput(output)) printStructured(output, name !== undefined && all.length === 1 ? all[0] : all)
-  else print(all.map(describeExplanation).join("\n\n"))
+  if (isStructuredOutput(output)) printJsonOrYaml(output, name !== undefined && all.length === 1 ? all[0] : all)
+  else print(all.map(describeServiceExplanation).join("\n\n"))
   return all.every(isServed) ? exitCode.ok : exitCode.failed
 }
 
 async function explainOne(
   key: string,
-  { objects, warnings }: CurrentObjects,
+  { objects, warnings }: CurrentClusterObjects,
   options: ExplainCommandOptions,
 ): Promise<FullExplanation> {
   const { troupeNamespace: installNamespace } = options
   const responses = await querySpeakers(options, key)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const statuses = responses.flatMap((response) => ("status" in response ? [response.status] : []))
-  const live = collectLiveState(statuses)
+  const live = buildLiveSpeakerState(statuses)
   const explanation = explainService(objects, key, omitUndefined({ installNamespace, loadBalancerClass, live }))
   if (explanation === undefined) throw new UserError(`Service ${key} not found.`)
   const reports = responses.map((response) => ("status" in response ? toSpeakerReport(response.status, key) : response))
@@ -77,9 +77,9 @@ async function explainOne(
 /** Returns the failure that `troupe diagnose --no-probe` would report, if any. */
 function findProblem(
   key: string,
-  gathered: Pick<ClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
+  gathered: Pick<ObservedClusterState, "objects" | "installNamespace" | "loadBalancerClass" | "statuses">,
 ) {
-  const index = buildDiagnosisIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
+  const index = buildDiagnosisInputIndex({ ...gathered, controller: "not-known", silent: new Map(), nowMs: Date.now() })
   const input = index.getInput(key)
   const found = input && diagnose(input)
   return found?.state === "broken" ? found.line : undefined
@@ -97,7 +97,7 @@ async function querySpeakers(options: ExplainCommandOptions, service: string): P
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))
   const { lab } = state === undefined ? await selectCluster(options) : {}
-  const labDaemons = lab === undefined ? [] : await withDaemons({ lab }, async ({ daemons }) => daemons)
+  const labDaemons = lab === undefined ? [] : await withSelectedDaemons({ lab }, async ({ daemons }) => daemons)
   const speakers = [...named, ...labDaemons.filter(({ component }) => component === "speaker")]
   return Promise.all(speakers.map((speaker) => querySpeaker(speaker, service)))
 }
@@ -138,7 +138,7 @@ type FullExplanation = ServiceExplanation & {
 }
 
 /** Formats the explanation of one Service as text. */
-export function describeExplanation(explanation: FullExplanation): string {
+export function describeServiceExplanation(explanation: FullExplanation): string {
   const { problem, service, addresses, pool, request, allocation, sharesWith, announcements, notes } = explanation
   const { live = [] } = explanation
   const assignment = addresses.length === 0 ? "has no address" : `has ${addresses.join(", ")}`

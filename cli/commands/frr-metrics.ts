@@ -1,15 +1,15 @@
-import { createAccessCheck } from "../../kubernetes/client/access.ts"
-import { loadCluster } from "../../kubernetes/client/load.ts"
+import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
+import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
-import { scrape } from "../../daemon/metrics/metrics.ts"
-import { createMetricsHandler, openMetricsPort } from "../../daemon/http/metrics-port.ts"
-import { HttpPorts } from "../../daemon/http/ports.ts"
+import { scrapeMetrics } from "../../daemon/metrics/metrics.ts"
+import { createMetricsHandler, startMetricsServer } from "../../daemon/http/metrics-port.ts"
+import { HttpListenerSet } from "../../daemon/http/ports.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
-import { type FrrQuery, createFrrLivenessHandler, exportFrrMetrics } from "../../daemon/frr/metrics.ts"
+import { type FrrCommandRunner, createFrrLivenessHandler, exportFrrMetrics } from "../../daemon/frr/metrics.ts"
 import { queryFrr } from "../../daemon/frr/vty.ts"
-import { createJsonLog } from "../../daemon/logging.ts"
+import { createJsonLogger } from "../../daemon/logging.ts"
 
 interface FrrMetricsOptions {
   readonly metricsPort: string
@@ -32,19 +32,19 @@ export async function runFrrMetricsCommand(options: FrrMetricsOptions): Promise<
     throw new UserError(`--metrics-port ${options.metricsPort}: expected a port from 0 to 65535`)
   const settings = parseTlsSettings(options.tlsCipherSuites, options.tlsCurvePreferences, options.tlsMinVersion)
   if (!settings.ok) throw new UserError(`failed to parse TLS configuration: ${settings.error}`)
-  const cluster = await loadCluster(omitUndefined({ kubeconfig: options.kubeconfig }))
+  const cluster = await loadApiServerClient(omitUndefined({ kubeconfig: options.kubeconfig }))
   if (!cluster.ok) throw new UserError(`failed to create k8s client: ${cluster.error}`)
-  const log = createJsonLog("info")
-  const query: FrrQuery = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
-  const ports = new HttpPorts(log)
+  const log = createJsonLogger("info")
+  const query: FrrCommandRunner = (daemon, command) => queryFrr(options.frrDirectory, daemon, command)
+  const ports = new HttpListenerSet(log)
   const open = () =>
-    openMetricsPort({
+    startMetricsServer({
       host: options.metricsBindAddress,
       port,
       certDirectory: options.metricsCertDir,
       settings: settings.value,
-      access: createAccessCheck({ cluster: cluster.value, nonResourceURL: "/metrics" }),
-      metrics: createMetricsHandler(() => scrape((to) => exportFrrMetrics(to, query, log))),
+      access: createTokenAuthorizer({ cluster: cluster.value, nonResourceURL: "/metrics" }),
+      metrics: createMetricsHandler(() => scrapeMetrics((to) => exportFrrMetrics(to, query, log))),
       others: [createFrrLivenessHandler(query)],
       log,
     })

@@ -3,12 +3,12 @@ import {
   addInstallationOptions,
   createLoadBalancerClassOption,
   createOutputOption,
-  addServiceOptions,
+  addServiceFilterOptions,
 } from "../connect-options.ts"
 
 /** Adds `troupe get`. */
 export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceOptions(addInstallationOptions(program.command("get <type> [name]")))
+  addServiceFilterOptions(addInstallationOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
     .addOption(createLoadBalancerClassOption())
     .option("--no-headers", "Omit the header line")

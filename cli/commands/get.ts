@@ -1,31 +1,31 @@
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { fetchServices, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
-import { parseCommandTarget, type ResourceType, createUnknownTypeError } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceFilterOptions, createServiceFilter } from "../../admin/connect/select-services.ts"
+import { parseResourceArgument, type ResourceType, createUnknownResourceTypeError } from "../../admin/connect/target.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { createObjectSet } from "../../admin/manifests/objects.ts"
+import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type Collection,
+  type ResourceCollection,
   nodeCollection,
   podCollection,
   serviceCollection,
-  silentNodeCollection,
+  silentNodeReportCollection,
 } from "../../kubernetes/client/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { buildViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
-import { resourceListings } from "./get-tables.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
+import { tableBuildersByResourceType } from "./get-tables.ts"
 
-export interface GetOptions extends ClusterOptions, ServiceScope {
+export interface GetCommandOptions extends ClusterOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
@@ -38,11 +38,11 @@ const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
  * Runs `troupe get` and returns the exit code.
  * @throws {UserError} if the type is unknown, the list fails, or the name is not found.
  */
-export function runGetCommand(words: readonly string[], options: GetOptions): Promise<number> {
+export function runGetCommand(words: readonly string[], options: GetCommandOptions): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const { type: named, name } = parseCommandTarget(words, types)
+  const { type: named, name } = parseResourceArgument(words, types)
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
-  if (named === undefined && !isQualified) throw createUnknownTypeError(name ?? "", types)
+  if (named === undefined && !isQualified) throw createUnknownResourceTypeError(name ?? "", types)
   const type = named ?? "service"
   return withCluster(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
@@ -59,10 +59,11 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       answering: new Map(),
       subnets: new Map(),
     }
-    const model = buildViewModel(createObjectSet(objects, installNamespace), { ...context, readErrors })
-    const rows = resourceListings[type](model, (...kinds) => !kinds.some((kind) => readErrors.has(kind))).filter(
-      ({ item }) => type === "service" || name === undefined || item.name === name,
-    )
+    const model = buildViewModel(createKubernetesObjectMap(objects, installNamespace), { ...context, readErrors })
+    const rows = tableBuildersByResourceType[type](
+      model,
+      (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
+    ).filter(({ item }) => type === "service" || name === undefined || item.name === name)
     for (const error of readErrors.values()) printError(`Warning: ${error}`)
     if (name !== undefined && rows.length === 0)
       throw new UserError(
@@ -70,7 +71,7 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
       )
     const items = rows.map(({ item }) => item)
     if (isStructuredOutput(output))
-      printStructured(output, name !== undefined && items.length === 1 ? items[0] : { items })
+      printJsonOrYaml(output, name !== undefined && items.length === 1 ? items[0] : { items })
     else if (rows.length === 0)
       printError(
         type === "service" && !spansNamespaces
@@ -101,12 +102,17 @@ export function runGetCommand(words: readonly string[], options: GetOptions): Pr
  * Lists the resources of the requested type, and the related kinds that the table's columns need. Errors for the related kinds
  * are returned in `readErrors`.
  */
-async function read(cluster: Cluster, type: ResourceType, name: string | undefined, options: GetOptions) {
+async function read(
+  cluster: ApiServerClient,
+  type: ResourceType,
+  name: string | undefined,
+  options: GetCommandOptions,
+) {
   const { troupeNamespace: installNamespace, selector = "" } = options
   const { pools, peers } = configurationCollections(installNamespace)
   const statuses = [
     podCollection(installNamespace, ""),
-    silentNodeCollection(installNamespace),
+    silentNodeReportCollection(installNamespace),
     ...listStatusCollections(installNamespace),
   ]
   const related = {
@@ -116,7 +122,7 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
     node: [serviceCollection, ...statuses],
   }[type]
   const readErrors = new Map<string, string>()
-  async function listOne(collection: Collection): Promise<readonly JsonObject[]> {
+  async function listOne(collection: ResourceCollection): Promise<readonly JsonObject[]> {
     const listed = await listCollection(cluster, collection)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
@@ -128,7 +134,7 @@ async function read(cluster: Cluster, type: ResourceType, name: string | undefin
     type === "service"
       ? await fetchServices(cluster, name, options)
       : (await listOne({ pool: pools, peer: peers, node: nodeCollection }[type])).filter(
-          createScopeFilter({ selector }),
+          createServiceFilter({ selector }),
         )
   return { objects: [...listed, ...(await Promise.all(related.map(listOne))).flat()], readErrors }
 }

@@ -1,10 +1,15 @@
-import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { parseResourceArgument } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addDaemonOptions, createOutputOption, addServiceOptions, daemonSelectionHelp } from "../connect-options.ts"
+import {
+  addDaemonSelectionOptions,
+  createOutputOption,
+  addServiceFilterOptions,
+  daemonSelectionHelp,
+} from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  const history = addServiceOptions(addDaemonOptions(program.command("history [target...]")))
+  const history = addServiceFilterOptions(addDaemonSelectionOptions(program.command("history [target...]")))
     .description("Show past assignments, fail-overs and session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
@@ -21,12 +26,12 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>
       exit(
         await (await import("./history.ts")).runHistoryCommand(
-          parseCommandTarget(words, ["service", "node", "peer"]),
+          parseResourceArgument(words, ["service", "node", "peer"]),
           options,
         ),
       ),
     )
-  addDaemonOptions(history.command("replay [files...]"))
+  addDaemonSelectionOptions(history.command("replay [files...]"))
     .description("Recompute recorded decisions, and show any that now differ")
     .addOption(createOutputOption())
     .notes(`

@@ -2,16 +2,16 @@ import { type ReplayDifference, type ReplayResult, replayDecisions } from "../..
 import { describeHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { fetchHistories } from "../../admin/history.ts"
-import { type HistoryRecording, readRecording, parseRecordedEntries } from "../history/recordings.ts"
+import { fetchDaemonHistories } from "../../admin/history.ts"
+import { type HistoryRecording, readHistoryRecording, parseRecordedHistoryEntries } from "../history/recordings.ts"
 import { formatLocalTime } from "../history/time.ts"
 import { printError, print, describeSystemError } from "../../common/output.ts"
-import { type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-interface ReplayOptions extends DaemonOptions {
+interface ReplayOptions extends DaemonSelectionOptions {
   readonly output: OutputFormat
 }
 
@@ -21,14 +21,14 @@ interface ReplayOptions extends DaemonOptions {
  */
 export async function runHistoryReplayCommand(files: readonly string[], options: ReplayOptions): Promise<number> {
   const { recordings, silent } =
-    files.length > 0 ? { recordings: files.map(readRecording), silent: [] } : await fetchRecordings(options)
+    files.length > 0 ? { recordings: files.map(readHistoryRecording), silent: [] } : await fetchRecordings(options)
   const replays = recordings.map((recording) => ({ by: recording.name, ...replayRecording(recording) }))
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
   const count = (select: (replay: ReplayResult) => number) => replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
-  if (isStructuredOutput(options.output)) printStructured(options.output, { same, unknown, differences })
+  if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
   else {
     if (differences.length > 0) print(formatTable(differences.flatMap(formatDifference)))
     print(`${same} of ${same + differences.length} decisions were reproduced`)
@@ -40,10 +40,10 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
 }
 
 async function fetchRecordings(options: ReplayOptions) {
-  return withDaemons(options, async ({ daemons, missing }) => {
-    const { responses, silent } = await fetchHistories(daemons, { subjects: [], includesFacts: true })
+  return withSelectedDaemons(options, async ({ daemons, missing }) => {
+    const { responses, silent } = await fetchDaemonHistories(daemons, { subjects: [], includesFacts: true })
     const recordings = responses.map(
-      ({ history: { name, entries } }): HistoryRecording => ({ name, entries: parseRecordedEntries(entries) }),
+      ({ history: { name, entries } }): HistoryRecording => ({ name, entries: parseRecordedHistoryEntries(entries) }),
     )
     return { recordings, silent: [...missing, ...silent] }
   })

@@ -1,22 +1,27 @@
-import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
-import { reconstructState } from "../../actors/history/historical-state.ts"
+import { mergeHistories, type HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { expandSubjectToAddresses, fetchHistories, type Histories, filterByService } from "../../admin/history.ts"
-import { printNewEntries } from "../history/follow.ts"
-import { describeHistoricalState, formatEntries } from "../history/text.ts"
+import {
+  listNameAndServiceAddresses,
+  fetchDaemonHistories,
+  type DaemonHistories,
+  filterHistoryByService,
+} from "../../admin/history.ts"
+import { followHistoryEntries } from "../history/follow.ts"
+import { describeHistoricalState, formatHistoryEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStreamItem, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYamlStreamItem, printJsonOrYaml } from "../output.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
-import type { CommandTarget } from "../../admin/connect/target.ts"
-import { fetchServices, type ServiceScope, getServiceKey } from "../../admin/connect/select-services.ts"
+import type { ResourceArgument } from "../../admin/connect/target.ts"
+import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseServiceName } from "../../admin/connect/service-name.ts"
 
-export interface HistoryOptions extends DaemonOptions, ServiceScope {
+export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
   readonly since: string
   readonly at?: string
   readonly follow?: boolean
@@ -27,13 +32,13 @@ export interface HistoryOptions extends DaemonOptions, ServiceScope {
  * Runs `troupe history` and returns the exit code.
  * @throws {UserError} if a flag is invalid, or no daemon is found.
  */
-export async function runHistoryCommand(target: CommandTarget, options: HistoryOptions): Promise<number> {
+export async function runHistoryCommand(target: ResourceArgument, options: HistoryCommandOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
   const { name } = target
   const names = await resolveSubjects(target, options)
-  return withDaemons(options, async ({ daemons, missing }) => {
+  return withSelectedDaemons(options, async ({ daemons, missing }) => {
     if (daemons.length + missing.length === 0) throw new UserError("No controller or speaker found.")
     // With --at, fetch the whole history, because the state at that time is rebuilt from all earlier entries.
     const { entries, responses, silent, subjects } = await queryHistories(
@@ -42,20 +47,21 @@ export async function runHistoryCommand(target: CommandTarget, options: HistoryO
       atMs === undefined ? { sinceMs: fromMs } : {},
     )
     if (atMs !== undefined) printHistoricalState(entries, atMs, responses, options.output)
-    else if (isStructuredOutput(options.output) && options.follow !== true) printStructured(options.output, entries)
-    else if (isStructuredOutput(options.output)) for (const entry of entries) printStreamItem(options.output, entry)
-    else if (entries.length > 0) print(formatEntries(entries))
+    else if (isStructuredOutput(options.output) && options.follow !== true) printJsonOrYaml(options.output, entries)
+    else if (isStructuredOutput(options.output))
+      for (const entry of entries) printJsonOrYamlStreamItem(options.output, entry)
+    else if (entries.length > 0) print(formatHistoryEntries(entries))
     else printError(`No entries${name === undefined ? "" : ` for ${name}`} since ${formatLocalTime(fromMs)}`)
     for (const error of [...missing, ...silent]) printError(`troupe: ${error}`)
-    if (options.follow === true) await printNewEntries(responses, subjects, options.output)
+    if (options.follow === true) await followHistoryEntries(responses, subjects, options.output)
     return missing.length + silent.length > 0 ? exitCode.unknown : exitCode.ok
   })
 }
 
 /** Returns the Services, addresses, nodes or BGPPeers by which to filter the history. An empty list selects all entries. */
 async function resolveSubjects(
-  { type = "service", name }: CommandTarget,
-  options: HistoryOptions,
+  { type = "service", name }: ResourceArgument,
+  options: HistoryCommandOptions,
 ): Promise<readonly string[]> {
   const { namespace, selector } = options
   if (name !== undefined && selector === undefined) {
@@ -68,8 +74,8 @@ async function resolveSubjects(
   return services.map(getServiceKey)
 }
 
-interface QueryResult extends Histories {
-  readonly entries: readonly SourcedHistoryEntry[]
+interface QueryResult extends DaemonHistories {
+  readonly entries: readonly HistoryEntryWithSource[]
   /** The names by which the history was filtered, plus the addresses of the named Services. */
   readonly subjects: readonly string[]
 }
@@ -79,28 +85,28 @@ async function queryHistories(
   daemons: readonly Daemon[],
   since: { readonly sinceMs?: number },
 ): Promise<QueryResult> {
-  const first = await fetchHistories(daemons, { subjects, ...since })
+  const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => expandSubjectToAddresses(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => listNameAndServiceAddresses(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
-  const second = await fetchHistories(daemons, { subjects: more, ...since })
+  const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
-  const relevant = new Set(subjects.flatMap((name) => filterByService(name, all)))
+  const relevant = new Set(subjects.flatMap((name) => filterHistoryByService(name, all)))
   return { ...second, entries: all.filter((entry) => relevant.has(entry)), subjects: more }
 }
 
 function printHistoricalState(
-  entries: readonly SourcedHistoryEntry[],
+  entries: readonly HistoryEntryWithSource[],
   atMs: number,
-  responses: Histories["responses"],
+  responses: DaemonHistories["responses"],
   output: OutputFormat,
 ): void {
-  const state = reconstructState(entries, atMs)
+  const state = reconstructStateFromHistory(entries, atMs)
   const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of incomplete)
     printError(
       `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
-  if (isStructuredOutput(output)) printStructured(output, { ...state, addresses: Object.fromEntries(state.addresses) })
+  if (isStructuredOutput(output)) printJsonOrYaml(output, { ...state, addresses: Object.fromEntries(state.addresses) })
   else print(describeHistoricalState(state))
 }

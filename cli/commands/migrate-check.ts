@@ -1,6 +1,6 @@
 import pkg from "../../package.json" with { type: "json" }
 import {
-  type Collection,
+  type ResourceCollection,
   configMapCollection,
   metallbCollection,
   defineCollection,
@@ -9,17 +9,17 @@ import {
   deploymentCollection,
 } from "../../kubernetes/client/collections.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { listArchivedCollections } from "../collect/collections.ts"
+import { listSupportArchiveCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationCheck, checkMigration } from "../migrate/check.ts"
+import { type MigrationCheckResult, checkMigration } from "../migrate/check.ts"
 import { type MigrationImpact, migrationImpacts, formatFindingSection } from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
 import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface MigrateCheckOptions extends ClusterOptions {
   readonly troupeNamespace: string
@@ -33,7 +33,7 @@ export interface MigrateCheckOptions extends ClusterOptions {
 export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
   return withCluster(options, async (cluster) => {
     const objects: JsonObject[] = []
-    const read = async (collections: readonly Collection[]) => {
+    const read = async (collections: readonly ResourceCollection[]) => {
       for (const found of await Promise.all(collections.map((collection) => listCollection(cluster, collection))))
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
@@ -47,7 +47,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     ])
     const namespace = detectInstallation(objects)?.namespace ?? options.troupeNamespace
     const known = new Set(["DaemonSet", "Deployment", "Event", "Lease", "ValidatingWebhookConfiguration"])
-    await read(listArchivedCollections(namespace).filter(({ kind }) => !known.has(kind)))
+    await read(listSupportArchiveCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
       defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
@@ -58,8 +58,8 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
       else objects.push(...found.objects)
     }
     const check = checkMigration(objects, namespace, pkg.version, unreadable)
-    if (isStructuredOutput(options.output)) printStructured(options.output, check)
-    else print(describeMigration(check))
+    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, check)
+    else print(describeMigrationCheck(check))
     return check.ready ? exitCode.ok : exitCode.failed
   })
 }
@@ -74,7 +74,7 @@ const titles: Readonly<Record<MigrationImpact, string>> = {
 }
 
 /** Formats the result of `troupe migrate check`. */
-export function describeMigration({ installed, findings, ready, next }: MigrationCheck): string {
+export function describeMigrationCheck({ installed, findings, ready, next }: MigrationCheckResult): string {
   const byImpact = Object.groupBy(findings, ({ impact }) => impact)
   return [
     describeInstallation(installed),
@@ -85,7 +85,7 @@ export function describeMigration({ installed, findings, ready, next }: Migratio
   ].join("\n")
 }
 
-function describeInstallation(installed: MigrationCheck["installed"]): string {
+function describeInstallation(installed: MigrationCheckResult["installed"]): string {
   if (installed === undefined) return "There is no MetalLB in this cluster."
   const { version, namespace, by, bgp, isTroupe } = installed
   if (isTroupe) return `Troupe ${version} is already running in ${namespace}.`

@@ -6,7 +6,7 @@ import { printError, writeOutputFile } from "../../common/output.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { migrateConfigMap } from "../migrate/configmap.ts"
 
-export interface MigrateOptions {
+export interface MigrateConfigMapOptions {
   readonly filename: string
   readonly onlyData?: boolean
   readonly out?: string
@@ -16,7 +16,7 @@ export interface MigrateOptions {
  * Runs `troupe migrate configmap` and returns the exit code.
  * @throws {UserError} if the input cannot be read or converted.
  */
-export async function runMigrateConfigMapCommand(options: MigrateOptions): Promise<number> {
+export async function runMigrateConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
   const [source] = await readManifestSources([options.filename], false)
   const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)

@@ -1,16 +1,20 @@
-import type { Collection } from "../../kubernetes/client/collections.ts"
+import type { ResourceCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { inferInstallNamespace, createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { type FileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
+import {
+  inferInstallNamespace,
+  createKubernetesObjectMap,
+  type KubernetesObjectMap,
+} from "../../admin/manifests/objects.ts"
+import { type ManifestFileError, parseManifests, type Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests, readManifestSources } from "../../admin/manifests/sources.ts"
 import { print } from "../../common/output.ts"
-import type { PlannedRoute } from "../../admin/planning/announcement-change.ts"
-import { planChanges, type Plan, type ServiceChange } from "../../admin/planning/plan.ts"
+import type { PlannedBgpRoute } from "../../admin/planning/announcement-change.ts"
+import { planManifestChanges, type ManifestChangePlan, type PlannedServiceChange } from "../../admin/planning/plan.ts"
 import type { ClusterOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
@@ -50,13 +54,13 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
     ? toCurrentObjects(state, installNamespace)
     : await readCurrentObjects(options, installNamespace)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
-  const result = planChanges(
+  const result = planManifestChanges(
     objects,
     manifests.map((manifest) => withNamespace(manifest, options.namespace ?? namespace)),
     { installNamespace, loadBalancerClass },
   )
   const whole = { ...result, notes: [...warnings, ...result.notes] }
-  if (isStructuredOutput(output)) printStructured(output, whole)
+  if (isStructuredOutput(output)) printJsonOrYaml(output, whole)
   else print(describePlan(whole))
   const hasFailed = !result.valid || (options.exitCode === true && result.services.length > 0)
   return hasFailed ? exitCode.failed : exitCode.ok
@@ -69,7 +73,7 @@ function withNamespace(manifest: Manifest, namespace: string): Manifest {
 }
 
 /** Throws the first file error, if there is one. A plan that skipped the invalid files would be misleading. */
-function throwFirst([error]: readonly FileError[]): void {
+function throwFirst([error]: readonly ManifestFileError[]): void {
   if (error) throw new UserError(`${error.file}:${error.line}: ${error.text}`)
 }
 
@@ -79,8 +83,8 @@ async function readState(files: readonly string[]): Promise<readonly JsonObject[
   return manifests.map(({ object }) => object)
 }
 
-const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentObjects => ({
-  objects: createObjectSet(objects, installNamespace),
+const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: string): CurrentClusterObjects => ({
+  objects: createKubernetesObjectMap(objects, installNamespace),
   namespace: "default",
   warnings: [],
 })
@@ -89,25 +93,30 @@ const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: stri
 export async function readCurrentObjects(
   options: ClusterOrFilesOptions,
   installNamespace: string,
-  more: readonly Collection[] = [],
-): Promise<CurrentObjects> {
+  more: readonly ResourceCollection[] = [],
+): Promise<CurrentClusterObjects> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
   // Imported lazily, since --state needs no client.
-  const { readCluster } = await import("../../admin/manifests/cluster.ts")
-  const { objects, namespace, warnings } = await readCluster(options, installNamespace, "everything", more)
-  return { objects: createObjectSet(objects, installNamespace), namespace, warnings }
+  const { connectAndListClusterObjects } = await import("../../admin/manifests/cluster.ts")
+  const { objects, namespace, warnings } = await connectAndListClusterObjects(
+    options,
+    installNamespace,
+    "everything",
+    more,
+  )
+  return { objects: createKubernetesObjectMap(objects, installNamespace), namespace, warnings }
 }
 
 /** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
-export interface CurrentObjects {
-  readonly objects: ObjectSet
+export interface CurrentClusterObjects {
+  readonly objects: KubernetesObjectMap
   /** The default namespace for Services. */
   readonly namespace: string
   readonly warnings: readonly string[]
 }
 
-function describePlan({ valid, objects, errors, services, unchanged, notes }: Plan): string {
+function describePlan({ valid, objects, errors, services, unchanged, notes }: ManifestChangePlan): string {
   const sign = { create: "+", change: "~", none: " ", refused: "!" } as const
   const lines = objects.map(
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
@@ -124,7 +133,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Pl
   return [...lines, ...(valid ? [] : ["the result is not valid"])].join("\n")
 }
 
-function describeChange({ service, addresses, pool, announcements, notes }: ServiceChange): readonly string[] {
+function describeChange({ service, addresses, pool, announcements, notes }: PlannedServiceChange): readonly string[] {
   const { before, after, reasons } = addresses
   const list = (ips: readonly string[]) => (ips.length === 0 ? "none" : ips.join(", "))
   const hasMoved = before.join() !== after.join()
@@ -148,7 +157,7 @@ function describeChange({ service, addresses, pool, announcements, notes }: Serv
 
 /** Formats a change of the layer 2 node. An unchanged node is shown only if the address changes. */
 function describeLayer2Change(
-  { before, after }: ServiceChange["announcements"]["layer2"],
+  { before, after }: PlannedServiceChange["announcements"]["layer2"],
   hasMoved: boolean,
 ): readonly string[] {
   if (before !== after) return [`  layer 2  ${before ?? "none"} -> ${after ?? "none"}`]
@@ -157,5 +166,5 @@ function describeLayer2Change(
 
 const indent = (text: string): string => `           ${text.replaceAll("\n", "\n           ")}`
 
-const formatRoute = ({ prefix, peers, nodes }: PlannedRoute): string =>
+const formatRoute = ({ prefix, peers, nodes }: PlannedBgpRoute): string =>
   `${prefix} to ${peers.join(", ")} from ${nodes.join(", ")}`

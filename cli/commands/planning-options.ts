@@ -1,17 +1,17 @@
 import { Option } from "commander"
-import { parseCommandTarget } from "../../admin/connect/target.ts"
+import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UsageError } from "../../common/user-error.ts"
 import { bgpModes } from "../../config/modes.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
-  clusterFlags,
+  clusterSelectionFlags,
   addClusterOptions,
-  addClusterScopedOptions,
+  addIgnoredNamespaceOptions,
   serviceNamingHelp,
   addInstallationOptions,
   createLoadBalancerClassOption,
   createOutputOption,
-  addServiceOptions,
+  addServiceFilterOptions,
   createTroupeNamespaceOption,
   clusterSelectionHelp,
 } from "../connect-options.ts"
@@ -20,13 +20,13 @@ const createFilesOption = (description: string) => new Option("-f, --filename <p
 const createRecursiveOption = () => new Option("-R, --recursive", "Also read subdirectories")
 const createStateOption = () =>
   new Option("--state <path...>", "Read the cluster's objects from files, as saved by kubectl get -o yaml").conflicts(
-    clusterFlags,
+    clusterSelectionFlags,
   )
 
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
 export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addClusterScopedOptions(addClusterOptions(config.command("check")))
+  addIgnoredNamespaceOptions(addClusterOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
@@ -62,7 +62,7 @@ Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exi
 could not be read.`)
     .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
 
-  addServiceOptions(addInstallationOptions(program.command("explain [target...]")))
+  addServiceFilterOptions(addInstallationOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
@@ -78,7 +78,10 @@ ${clusterSelectionHelp}
 Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
 1 the target was not found, or the cluster could not be read.`)
     .action(async (words: string[], options) => {
-      const { type, name } = parseCommandTarget(words, options.state === undefined ? ["service", "node"] : ["service"])
+      const { type, name } = parseResourceArgument(
+        words,
+        options.state === undefined ? ["service", "node"] : ["service"],
+      )
       if (type === "node" && name !== undefined)
         return exit(
           await (await import("./explain-node.ts")).runExplainNodeCommand(name, {
@@ -91,7 +94,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addClusterScopedOptions(addInstallationOptions(migrate.command("check")))
+  addIgnoredNamespaceOptions(addInstallationOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputOption())
     .notes(`

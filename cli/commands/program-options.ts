@@ -1,14 +1,14 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  addClusterScopedOptions,
-  addDaemonOptions,
+  addIgnoredNamespaceOptions,
+  addDaemonSelectionOptions,
   createOutputOption,
   daemonSelectionHelp,
 } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
-export function addProgramCommands(program: TroupeCommand, exit: (code: number) => void): void {
-  addClusterScopedOptions(addDaemonOptions(program.command("version")))
+export function addVersionAndCompletionCommands(program: TroupeCommand, exit: (code: number) => void): void {
+  addIgnoredNamespaceOptions(addDaemonSelectionOptions(program.command("version")))
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputOption())

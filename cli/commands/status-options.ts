@@ -1,8 +1,8 @@
 import { Option } from "commander"
 import type { TroupeCommand } from "../command.ts"
 import {
-  addClusterScopedOptions,
-  addDaemonOptions,
+  addIgnoredNamespaceOptions,
+  addDaemonSelectionOptions,
   createOutputOption,
   addWaitOptions,
   daemonSelectionHelp,
@@ -14,9 +14,9 @@ Exit code: 0 all checks passed; 2 a check failed; 1 a check could not be complet
 /** Adds `troupe status` and its subcommands. */
 export function addStatusCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addCommonOptions = (command: TroupeCommand): TroupeCommand =>
-    addWaitOptions(addDaemonOptions(command)).addOption(createOutputOption())
+    addWaitOptions(addDaemonSelectionOptions(command)).addOption(createOutputOption())
 
-  const status = addClusterScopedOptions(addCommonOptions(program.command("status")))
+  const status = addIgnoredNamespaceOptions(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
     .notes(`${daemonSelectionHelp}
 ${codes}`)

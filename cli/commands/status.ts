@@ -1,27 +1,36 @@
-import type { SpeakerStatus, StatusQuery } from "../../actors/announcer/messages.ts"
-import { sessionStateCollection } from "../../kubernetes/client/collections.ts"
+import type { SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
+import { bgpSessionStateCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { listCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
-import { type DaemonOptions, selectsAllDaemons, withDaemons } from "../../admin/connect/daemons.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { type DaemonSelectionOptions, selectsAllDaemons, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { describeSession, describeSessions, listSessionViews, type SessionView } from "../../admin/status/bgp.ts"
-import { describeLayer2, describeSpeaker } from "../../admin/status/layer2.ts"
-import { listCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { describeSpeakers, describeSummary } from "../../admin/status/speakers.ts"
-import { describeSessionStates, isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
+import {
+  describeBgpSession,
+  describeBgpSessions,
+  listSpeakerBgpSessions,
+  type SpeakerBgpSession,
+} from "../../admin/status/bgp.ts"
+import { describeLayer2Status, describeSpeakerStatus } from "../../admin/status/layer2.ts"
+import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { formatSpeakerTable, describeCheckSummary } from "../../admin/status/speakers.ts"
+import {
+  describeBgpSessionStates,
+  isBgpSessionEstablished,
+  parseBgpSessionState,
+} from "../../admin/status/session-states.ts"
 import { gatherClusterState } from "../../admin/diagnose/gather.ts"
-import { checkSpeakers } from "../../admin/status/checks.ts"
-import { checkCluster } from "../../admin/status/cluster.ts"
+import { checkSpeakerHealth } from "../../admin/status/checks.ts"
+import { checkClusterHealth } from "../../admin/status/cluster.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
 import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
 import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
 
-export interface StatusOptions extends DaemonOptions, WaitOptions {
+export interface StatusCommandOptions extends DaemonSelectionOptions, WaitOptions {
   readonly output: OutputFormat
 }
 
@@ -36,11 +45,11 @@ const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work with
 
 /** Reads the speakers that the options select. `errors` describes those that did not respond. */
 const withSpeakers = <T>(
-  options: StatusOptions,
+  options: StatusCommandOptions,
   use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,
-  query?: StatusQuery,
+  query?: SpeakerStatusQuery,
 ): Promise<T> =>
-  withDaemons(options, async ({ daemons, missing }) => {
+  withSelectedDaemons(options, async ({ daemons, missing }) => {
     const speakers = daemons.filter(({ component }) => component !== "controller")
     if (speakers.length + missing.length === 0) throw new UserError("No speaker found.")
     const { answers, silent } = await readSpeakerStatuses(speakers, () => query)
@@ -50,24 +59,24 @@ const withSpeakers = <T>(
     return use(answers, errors)
   })
 
-const readSpeakerReport = (options: StatusOptions): Promise<Report> =>
+const readSpeakerReport = (options: StatusCommandOptions): Promise<Report> =>
   withSpeakers(options, (answers, errors) => {
     const statuses = answers.map(({ status }) => status)
     return {
       statuses,
-      checks: checkSpeakers(statuses, errors),
+      checks: checkSpeakerHealth(statuses, errors),
       scope: "this speaker. The rest of the cluster was not checked",
     }
   })
 
-async function readClusterReport(options: StatusOptions): Promise<Report> {
+async function readClusterReport(options: StatusCommandOptions): Promise<Report> {
   const selection = await selectCluster(options)
   try {
     const gathered = await withCluster(options, (cluster) =>
       gatherClusterState(cluster, selection, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
-    return { statuses: gathered.statuses, ...checkCluster(gathered) }
+    return { statuses: gathered.statuses, ...checkClusterHealth(gathered) }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
     // The cluster's objects cannot be read, but the speakers may still be reachable. Check only the speakers.
@@ -79,8 +88,8 @@ async function readClusterReport(options: StatusOptions): Promise<Report> {
 
 /** Implements `--wait`. Errors do not end the wait, because the daemons may still be starting. */
 async function waitUntilHealthy(
-  options: StatusOptions,
-  read: (options: StatusOptions) => Promise<Report>,
+  options: StatusCommandOptions,
+  read: (options: StatusCommandOptions) => Promise<Report>,
 ): Promise<void> {
   async function isHealthy(): Promise<boolean> {
     try {
@@ -97,34 +106,36 @@ async function waitUntilHealthy(
  * Runs `troupe status` and returns the exit code.
  * @throws {UserError} if no speaker responds.
  */
-export async function runStatusCommand(options: StatusOptions): Promise<number> {
+export async function runStatusCommand(options: StatusCommandOptions): Promise<number> {
   const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
   const summary = summarizeChecks(checks)
   if (isStructuredOutput(options.output)) {
     const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
-    printStructured(options.output, withoutServices)
-    if (summary.state !== "works") printError(describeSummary(summary, scope))
+    printJsonOrYaml(options.output, withoutServices)
+    if (summary.state !== "works") printError(describeCheckSummary(summary, scope))
   } else {
     const details =
-      statuses.length > 1 && options.output !== "wide" ? [describeSpeakers(statuses)] : statuses.map(describeSpeaker)
-    print([describeSummary(summary, scope), ...details].join("\n\n"))
+      statuses.length > 1 && options.output !== "wide"
+        ? [formatSpeakerTable(statuses)]
+        : statuses.map(describeSpeakerStatus)
+    print([describeCheckSummary(summary, scope), ...details].join("\n\n"))
   }
   return summary.exitCode
 }
 
 /** Runs a subcommand of `troupe status`. `show` prints the speakers' statuses, and returns the results of its health checks. */
 async function showSpeakers(
-  options: StatusOptions,
+  options: StatusCommandOptions,
   show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],
-  query?: StatusQuery,
+  query?: SpeakerStatusQuery,
 ): Promise<number> {
   await waitUntilHealthy(options, readSpeakerReport)
   return withSpeakers(
     options,
     async (answers, errors) => {
-      const summary = summarizeChecks([...(await show(answers)), ...checkSpeakers([], errors)])
+      const summary = summarizeChecks([...(await show(answers)), ...checkSpeakerHealth([], errors)])
       for (const message of [...summary.failed, ...summary.unknown]) printError(`troupe: ${message}`)
       return summary.exitCode
     },
@@ -136,14 +147,14 @@ async function showSpeakers(
  * Runs `troupe status layer2` and returns the exit code.
  * @throws {UserError} if no speaker responds.
  */
-export const runStatusLayer2Command = (options: StatusOptions): Promise<number> =>
+export const runStatusLayer2Command = (options: StatusCommandOptions): Promise<number> =>
   showSpeakers(
     options,
     (responses) => {
       const statuses = responses.map(({ status }) => status)
-      if (!isStructuredOutput(options.output)) print(describeLayer2(statuses))
+      if (!isStructuredOutput(options.output)) print(describeLayer2Status(statuses))
       else
-        printStructured(
+        printJsonOrYaml(
           options.output,
           statuses.flatMap(({ node, services }) =>
             services.map(({ key, ips, layer2, verdict }) => ({
@@ -151,16 +162,16 @@ export const runStatusLayer2Command = (options: StatusOptions): Promise<number> 
               service: key,
               ips,
               ...layer2,
-              order: listCandidates(verdict),
+              order: listElectionCandidates(verdict),
             })),
           ),
         )
-      return checkSpeakers(statuses)
+      return checkSpeakerHealth(statuses)
     },
     { services: "all" },
   )
 
-export interface StatusBgpOptions extends StatusOptions {
+export interface StatusBgpOptions extends StatusCommandOptions {
   readonly routes?: boolean
   readonly objects?: boolean
   readonly troupeNamespace: string
@@ -175,9 +186,9 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
   if (options.routes === true && peer === undefined)
     throw new UserError("--routes needs a peer. Run: troupe status bgp PEER --routes")
   return showSpeakers(options, async (responses) => {
-    const views: SessionView[] = []
+    const views: SpeakerBgpSession[] = []
     for (const { daemon, status } of responses) {
-      for (const view of listSessionViews(status)) {
+      for (const view of listSpeakerBgpSessions(status)) {
         if (peer !== undefined && view.session.name !== peer) continue
         const routes = options.routes === true ? await fetchBgpRoutes(daemon.at, view.session.name) : null
         views.push(routes === null ? view : { ...view, routes })
@@ -191,13 +202,13 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
     const problems = responses.flatMap(({ status: { node, problem } }) =>
       problem === undefined ? [] : [`FRR on ${node} has not applied the configuration: ${problem}`],
     )
-    if (isStructuredOutput(options.output)) printStructured(options.output, views)
+    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, views)
     else {
-      if (peer !== undefined) print(views.map((view) => describeSession(view, nowMs)).join("\n\n"))
-      else print(views.length === 0 ? "no BGP sessions" : describeSessions(views, nowMs))
+      if (peer !== undefined) print(views.map((view) => describeBgpSession(view, nowMs)).join("\n\n"))
+      else print(views.length === 0 ? "no BGP sessions" : describeBgpSessions(views, nowMs))
       for (const problem of problems) print(`\n${problem}`)
     }
-    const isUp = ({ session, bfd }: SessionView): boolean =>
+    const isUp = ({ session, bfd }: SpeakerBgpSession): boolean =>
       session.state === "established" && (session.bfd ?? "up") === "up" && bfd.every(({ state }) => state === "up")
     const isHealthy = problems.length === 0 && views.every(isUp)
     return [{ result: isHealthy ? "passed" : "failed", message: "BGP is not healthy on all speakers" }]
@@ -210,13 +221,13 @@ function printSessionStates(peer: string | undefined, options: StatusBgpOptions)
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
   return withCluster(options, async (cluster) => {
-    const states = (await listCollectionOrThrow(cluster, sessionStateCollection(namespace)))
-      .map(parseSessionState)
+    const states = (await listCollectionOrThrow(cluster, bgpSessionStateCollection(namespace)))
+      .map(parseBgpSessionState)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)
       throw new UserError(`there is no BGPSessionState of a peer ${peer} in ${namespace}`)
-    if (isStructuredOutput(options.output)) printStructured(options.output, states)
-    else print(states.length === 0 ? "no BGP sessions" : describeSessionStates(states, Date.now()))
-    return states.every(({ bgpStatus }) => isSessionUp(bgpStatus)) ? exitCode.ok : exitCode.failed
+    if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, states)
+    else print(states.length === 0 ? "no BGP sessions" : describeBgpSessionStates(states, Date.now()))
+    return states.every(({ bgpStatus }) => isBgpSessionEstablished(bgpStatus)) ? exitCode.ok : exitCode.failed
   })
 }

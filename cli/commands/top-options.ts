@@ -2,13 +2,13 @@ import type { TroupeCommand } from "../command.ts"
 import {
   addInstallationOptions,
   createLoadBalancerClassOption,
-  addServiceOptions,
+  addServiceFilterOptions,
   clusterSelectionHelp,
 } from "../connect-options.ts"
 
 /** Adds `troupe top`. */
 export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceOptions(addInstallationOptions(program.command("top")))
+  addServiceFilterOptions(addInstallationOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
     .addOption(createLoadBalancerClassOption())
     .notes(`${clusterSelectionHelp}

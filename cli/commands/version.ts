@@ -4,13 +4,13 @@ import { fetchActorTree } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
-import { type Daemon, type DaemonOptions, withDaemons } from "../../admin/connect/daemons.ts"
+import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { formatTable } from "../../admin/table.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
-import { isStructuredOutput, printStructured } from "../output.ts"
+import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface VersionOptions extends DaemonOptions {
+export interface VersionCommandOptions extends DaemonSelectionOptions {
   readonly client?: boolean
   readonly output: OutputFormat
 }
@@ -23,12 +23,12 @@ interface RunningVersion {
 }
 
 /** Runs `troupe version` and returns the exit code. */
-export async function runVersionCommand(options: VersionOptions): Promise<number> {
+export async function runVersionCommand(options: VersionCommandOptions): Promise<number> {
   const errors: string[] = []
   const daemons =
     options.client !== true && (await hasTarget(options)) ? await listRunningVersions(options, errors) : []
   if (isStructuredOutput(options.output))
-    printStructured(options.output, { troupe: pkg.version, node: process.version, daemons })
+    printJsonOrYaml(options.output, { troupe: pkg.version, node: process.version, daemons })
   else
     print(
       formatTable([
@@ -42,7 +42,7 @@ export async function runVersionCommand(options: VersionOptions): Promise<number
 }
 
 /** Returns false if there is no cluster, lab or daemon to query. */
-async function hasTarget(options: VersionOptions): Promise<boolean> {
+async function hasTarget(options: VersionCommandOptions): Promise<boolean> {
   if (options.socket !== undefined || options.address !== undefined || findDefaultKubeconfig() !== undefined)
     return true
   const { lab, kubeconfig, context } = await selectCluster(options)
@@ -50,9 +50,12 @@ async function hasTarget(options: VersionOptions): Promise<boolean> {
 }
 
 /** Reads the daemons' versions. Errors are collected, so that the client's version is still printed. */
-async function listRunningVersions(options: VersionOptions, errors: string[]): Promise<readonly RunningVersion[]> {
+async function listRunningVersions(
+  options: VersionCommandOptions,
+  errors: string[],
+): Promise<readonly RunningVersion[]> {
   try {
-    return await withDaemons(options, async ({ daemons, missing }) => {
+    return await withSelectedDaemons(options, async ({ daemons, missing }) => {
       errors.push(...missing)
       const all = await Promise.all(daemons.map((daemon) => fetchVersion(daemon, errors)))
       const groups = Map.groupBy(all.flat(), ({ component, version }) => `${component} ${version}`)

@@ -1,9 +1,9 @@
 import { mergeHistories } from "../../actors/history/merge.ts"
 import { printError, print } from "../../common/output.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { tryFetchHistory, type HistoryResponse } from "../../admin/history.ts"
-import { formatEntries } from "./text.ts"
-import { isStructuredOutput, printStreamItem } from "../output.ts"
+import { tryFetchHistory, type DaemonHistoryResponse } from "../../admin/history.ts"
+import { formatHistoryEntries } from "./text.ts"
+import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const retryMs = 2_000
@@ -11,19 +11,19 @@ const retryMs = 2_000
 const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */
-export async function printNewEntries(
-  responses: readonly HistoryResponse[],
+export async function followHistoryEntries(
+  responses: readonly DaemonHistoryResponse[],
   subjects: readonly string[],
   output: OutputFormat,
 ): Promise<void> {
-  let gathered: HistoryResponse[] = []
+  let gathered: DaemonHistoryResponse[] = []
   const show = () => {
     const entries = mergeHistories(gathered)
     gathered = []
-    if (isStructuredOutput(output)) for (const entry of entries) printStreamItem(output, entry)
-    else print(formatEntries(entries))
+    if (isStructuredOutput(output)) for (const entry of entries) printJsonOrYamlStreamItem(output, entry)
+    else print(formatHistoryEntries(entries))
   }
-  async function follow({ daemon, history }: HistoryResponse): Promise<never> {
+  async function follow({ daemon, history }: DaemonHistoryResponse): Promise<never> {
     let after = history.next
     let isErrorReported = false
     for (;;) {

@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { type HistoryEntry, parseHistoryEntry } from "../../actors/history/entry.ts"
 import { type RecordedDecisionInput, isRecordedDecisionInput } from "../../actors/history/facts.ts"
-import type { History } from "../../actors/history/messages.ts"
+import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { parseJson } from "../../kubernetes/client/json.ts"
@@ -16,7 +16,7 @@ export interface HistoryRecording {
  * Reads a file of `--history-dir`, or a `history.json` of `troupe collect`.
  * @throws {UserError} if it is unreadable or has no entries.
  */
-export function readRecording(file: string): HistoryRecording {
+export function readHistoryRecording(file: string): HistoryRecording {
   let text: string
   try {
     text = fs.readFileSync(file, "utf8")
@@ -25,12 +25,12 @@ export function readRecording(file: string): HistoryRecording {
   }
   // Rotated files repeat entries, so concatenated files contain duplicates.
   const values = [...new Set(text.split("\n"))].map(parseJson)
-  const [whole] = values as readonly (Partial<History> | undefined)[]
-  const entries = parseRecordedEntries(Array.isArray(whole?.entries) ? whole.entries : values)
+  const [whole] = values as readonly (Partial<DebugHistoryResponse> | undefined)[]
+  const entries = parseRecordedHistoryEntries(Array.isArray(whole?.entries) ? whole.entries : values)
   if (entries.length === 0) throw new UserError(`${file} contains no history entries`)
   return { name: whole?.name ?? file, entries }
 }
 
 /** Parses the values of a history file. Keeps history entries and recorded decision inputs, and drops everything else. */
-export const parseRecordedEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
+export const parseRecordedHistoryEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
   values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))

@@ -1,17 +1,17 @@
-import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
-import type { HistoricalState } from "../../actors/history/historical-state.ts"
-import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import type { HistoricalAnnouncementState } from "../../actors/history/historical-state.ts"
+import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { formatTable } from "../../admin/table.ts"
 import { formatLocalTime } from "./time.ts"
 
 /** Formats history entries as a table of local time, daemon and description. */
-export const formatEntries = (entries: readonly SourcedHistoryEntry[]): string =>
+export const formatHistoryEntries = (entries: readonly HistoryEntryWithSource[]): string =>
   formatTable(
-    entries.map((entry) => [formatLocalTime(entry.atMs), formatEntrySource(entry), describeHistoryEntry(entry)]),
+    entries.map((entry) => [formatLocalTime(entry.atMs), formatHistoryEntrySource(entry), describeHistoryEntry(entry)]),
   )
 
 /** Formats the announcements and the failed sessions at one point in time. */
-export function describeHistoricalState({ addresses, sessions }: HistoricalState): string {
+export function describeHistoricalState({ addresses, sessions }: HistoricalAnnouncementState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []

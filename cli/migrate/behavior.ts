@@ -1,20 +1,20 @@
 import type { ClusterFacts } from "../../admin/manifests/facts.ts"
 import { predictAnnouncements, compileActiveConfiguration } from "../../admin/planning/announcements.ts"
 import type { BGPPeerSpec } from "../../config/facts.ts"
-import { excludeLabel } from "../../decisions/announcement/node-eligibility.ts"
+import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, isOlderThan } from "./installed.ts"
-import type { WorkloadSettings } from "./settings.ts"
-import type { MigratedWorkload } from "./workloads.ts"
+import { type DetectedInstallation, isInstallationOlderThan } from "./installed.ts"
+import type { DaemonFlagsAndEnv } from "./settings.ts"
+import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
-export interface BehaviorCheckInput {
+export interface BehaviorChangeCheckInput {
   readonly installed: DetectedInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
-  readonly speaker: MigratedWorkload
+  readonly speaker: WorkloadToMigrate
   /** True if the speakers will use the built-in BGP after the migration, so that no FRR remains. */
   readonly usesBuiltInBgp: boolean
 }
@@ -33,15 +33,15 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<MigrationFinding> {
+export function* checkBehaviorChanges(input: BehaviorChangeCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
-  if (!isOlderThan(installed, "0.17.0") || isOlderThan(installed, "0.13.0"))
+  if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
       "This check knows the differences from Troupe only for MetalLB 0.13 to 0.16.",
     )
-  const wasLabelIgnored = isOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
+  const wasLabelIgnored = isInstallationOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
   const before = predictAnnouncedServices(input, speaker.before, wasLabelIgnored)
   const after = predictAnnouncedServices(input, settingsAfter, ignoresExcludeLabel(settingsAfter))
@@ -52,13 +52,13 @@ export function* checkBehaviorChanges(input: BehaviorCheckInput): Iterable<Migra
     if (!after.has(service)) yield createMigrationFinding("lost", `Service ${service}`, "No node would announce it.")
 }
 
-const ignoresExcludeLabel = (settings: WorkloadSettings): boolean =>
+const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
   /^(1|t|true)$/i.test(settings.get("--ignore-exclude-lb") ?? "")
 
 /** Returns the Services that at least one node announces with these settings. */
 function predictAnnouncedServices(
-  { facts, installed }: BehaviorCheckInput,
-  settings: WorkloadSettings,
+  { facts, installed }: BehaviorChangeCheckInput,
+  settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
   const configuration = compileActiveConfiguration({ ...facts, ignoresExcludeLabel: ignoresLabel }, installed.namespace)
@@ -78,7 +78,7 @@ function predictAnnouncedServices(
 }
 
 function listBehaviorChanges(
-  input: BehaviorCheckInput,
+  input: BehaviorChangeCheckInput,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {
@@ -99,39 +99,39 @@ function listBehaviorChanges(
       isApplicable: startsExcluding,
       impact: "first",
       kind: "Node",
-      names: selectNames(nodes, ({ labels }) => excludeLabel in labels),
-      text: `Your MetalLB ignores the label ${excludeLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
+      names: selectNames(nodes, ({ labels }) => excludeFromLoadBalancersLabel in labels),
+      text: `Your MetalLB ignores the label ${excludeFromLoadBalancersLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
-      isApplicable: isOlderThan(installed, "0.13.10"),
+      isApplicable: isInstallationOlderThan(installed, "0.13.10"),
       impact: "first",
       kind: "Node",
       names: selectNames(nodes, ({ networkUnavailable }) => networkUnavailable),
       text: "A node with the condition NetworkUnavailable stops announcing. MetalLB changed this in 0.13.10.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.13.10"),
+      isApplicable: isInstallationOlderThan(installed, "0.13.10"),
       impact: "different",
       kind: "L2Advertisement",
       names: selectObjectNames("L2Advertisement", () => true),
       text: "Addresses are no longer announced on the virtual interfaces that the ConfigMap metallb-excludel2 lists. MetalLB changed this in 0.13.10.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.14.0"),
+      isApplicable: isInstallationOlderThan(installed, "0.14.0"),
       impact: "first",
       kind: "AddressPool",
       names: selectObjectNames("AddressPool", () => true),
       text: "Troupe does not read AddressPools. MetalLB removed this kind in 0.14. Replace it with an IPAddressPool and an advertisement.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.15.0") && !isOlderThan(installed, "0.14.9"),
+      isApplicable: isInstallationOlderThan(installed, "0.15.0") && !isInstallationOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "Node",
       names: selectObjectNames("Node", ({ unschedulable }) => unschedulable === true),
       text: "Cordoning a node no longer stops its announcements. MetalLB changed this in 0.15. Use troupe drain to take a node out.",
     },
     {
-      isApplicable: wasFrr && isOlderThan(installed, "0.15.0"),
+      isApplicable: wasFrr && isInstallationOlderThan(installed, "0.15.0"),
       impact: "lost",
       kind: "BGPPeer",
       names: selectNames(
@@ -141,7 +141,7 @@ function listBehaviorChanges(
       text: "A session carries only routes of the peer address's IP family. MetalLB changed this in 0.15. To keep the other routes, set dualStackAddressFamily: true as soon as the new CRDs are installed.",
     },
     {
-      isApplicable: isOlderThan(installed, "0.15.0"),
+      isApplicable: isInstallationOlderThan(installed, "0.15.0"),
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => Object.keys(spec.serviceAllocation ?? {}).join() === "priority"),
@@ -162,7 +162,7 @@ function listBehaviorChanges(
       text: "Routes without localPref get LOCAL_PREF 100 instead of 0, as in FRR mode. The router prefers upgraded nodes during the rollout.",
     },
     {
-      isApplicable: wasFrr && usesBuiltInBgp && !isOlderThan(installed, "0.14.9"),
+      isApplicable: wasFrr && usesBuiltInBgp && !isInstallationOlderThan(installed, "0.14.9"),
       impact: "different",
       kind: "BGPPeer",
       names: selectNames(peers, ({ spec }) => (spec.holdTime ?? spec.keepaliveTime) === undefined),

@@ -1,22 +1,32 @@
 import type { BgpMode } from "../../config/modes.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type ObjectWithSource, checkManifests } from "../../admin/manifests/check.ts"
-import { getObjectId, formatObjectId, isMetalLBResource, createObjectSet } from "../../admin/manifests/objects.ts"
-import { planChanges } from "../../admin/planning/plan.ts"
+import { type ObjectWithFileLocation, checkManifests } from "../../admin/manifests/check.ts"
+import {
+  getObjectId,
+  formatObjectId,
+  isMetalLBResource,
+  createKubernetesObjectMap,
+} from "../../admin/manifests/objects.ts"
+import { planManifestChanges } from "../../admin/planning/plan.ts"
 import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
 import { type DetectedInstallation, detectInstallation } from "./installed.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
 import { checkBehaviorChanges } from "./behavior.ts"
-import { checkDeletions } from "./deletions.ts"
+import { checkHelmUpgradeDeletions } from "./deletions.ts"
 import { checkPrometheusRules, checkScrapeConfiguration } from "./monitoring.ts"
-import { checkResourceLimits, checkPodSpec, readWorkloads, checkSettings } from "./workloads.ts"
+import {
+  checkResourceLimits,
+  checkLostPodSpecFields,
+  readWorkloadsToMigrate,
+  checkDaemonSettingChanges,
+} from "./workloads.ts"
 import { type HelmRelease, findHelmRelease } from "./release.ts"
-import { checkEnvironment } from "./environment.ts"
+import { checkClusterEnvironment } from "./environment.ts"
 import { checkHelmValues } from "./values.ts"
 
 /** The result of `troupe migrate check`. */
-export interface MigrationCheck {
+export interface MigrationCheckResult {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
   readonly installed?: DetectedInstallation
   readonly findings: readonly MigrationFinding[]
@@ -35,7 +45,7 @@ export function checkMigration(
   namespace: string,
   version: string,
   unreadable: readonly string[] = [],
-): MigrationCheck {
+): MigrationCheckResult {
   const installed = detectInstallation(objects)
   const installNamespace = installed?.namespace ?? namespace
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
@@ -45,7 +55,7 @@ export function checkMigration(
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
-    ...checkEnvironment(objects),
+    ...checkClusterEnvironment(objects),
     ...(installed === undefined ? [] : checkInstallation(installed, release, objects)),
     ...(kept === undefined ? checkCustomFrr(objects, installed) : []),
     ...checkConfiguration(current, installNamespace, kept ?? "native"),
@@ -68,7 +78,7 @@ function* checkInstallation(
 ): Iterable<MigrationFinding> {
   const { by, namespace } = installed
   const kept = findKeptFrr(release)
-  if (release !== undefined) yield* [...checkDeletions(release, objects), ...checkHelmValues(release)]
+  if (release !== undefined) yield* [...checkHelmUpgradeDeletions(release, objects), ...checkHelmValues(release)]
   else if (by !== "manifests" && by !== "operator")
     yield createMigrationFinding(
       "unknown",
@@ -81,11 +91,11 @@ function* checkInstallation(
       `Namespace ${namespace}`,
       "Troupe's manifests use the namespace metallb-system. Change them to this namespace, or two load balancers would run.",
     )
-  const facts = buildClusterFacts(createObjectSet(objects, namespace), namespace)
+  const facts = buildClusterFacts(createKubernetesObjectMap(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
-  for (const workload of readWorkloads(objects, installed, release)) {
-    yield* checkSettings(workload, release)
-    if (release !== undefined || by === "manifests") yield* checkPodSpec(workload, release)
+  for (const workload of readWorkloadsToMigrate(objects, installed, release)) {
+    yield* checkDaemonSettingChanges(workload, release)
+    if (release !== undefined || by === "manifests") yield* checkLostPodSpecFields(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
     yield* checkScrapeConfiguration(workload, installed, release)
     if (workload.component === "speaker")
@@ -181,7 +191,7 @@ function* checkConfiguration(
   installNamespace: string,
   mode: BgpMode,
 ): Iterable<MigrationFinding> {
-  const manifests = objects.map((object): ObjectWithSource => ({ object, findLine: () => 1 }))
+  const manifests = objects.map((object): ObjectWithFileLocation => ({ object, findLine: () => 1 }))
   const { findings, valid } = checkManifests(manifests, [], { mode, installNamespace, isComplete: true })
   for (const { severity, object = "configuration", field, text } of findings)
     if (severity === "error")
@@ -204,7 +214,7 @@ function* checkServices(
   installNamespace: string,
   loadBalancerClass: string,
 ): Iterable<MigrationFinding> {
-  const { services, unchanged } = planChanges(createObjectSet(objects, installNamespace), [], {
+  const { services, unchanged } = planManifestChanges(createKubernetesObjectMap(objects, installNamespace), [], {
     installNamespace,
     loadBalancerClass,
   })

@@ -2,12 +2,12 @@ import { type Document, parseAllDocuments, parseDocument } from "yaml"
 import { compileConfiguration } from "../../config/compile.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { checkObject } from "../../admin/manifests/check-object.ts"
+import { validateMetallbResource } from "../../admin/manifests/check-object.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { getObjectId, formatObjectId, toObjectKey, createObjectSet } from "../../admin/manifests/objects.ts"
-import { NameSanitizer } from "./names.ts"
-import { ConversionError, LegacyConfigSection } from "./read.ts"
-import { convertToResources } from "./resources.ts"
+import { getObjectId, formatObjectId, toObjectKey, createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import { LegacyNameSanitizer } from "./names.ts"
+import { LegacyConfigConversionError, LegacyConfigSection } from "./read.ts"
+import { convertLegacyConfigToResources } from "./resources.ts"
 
 export interface ConfigMapConversion {
   /** The generated custom resources, in the order in which they are printed. */
@@ -26,17 +26,17 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
-    const names = new NameSanitizer()
+    const names = new LegacyNameSanitizer()
     // Errors must not quote the source, because it may contain a password.
     const document = parseDocument(config, { prettyErrors: false, merge: true, schema: "failsafe" })
     const section = new LegacyConfigSection(readDocument(document, "the configuration"), "")
-    const resources = convertToResources(section, installNamespace, names)
+    const resources = convertLegacyConfigToResources(section, installNamespace, names)
     const unknown = section.listUnreadKeys()
     if (resources.length === 0) {
       const instead = unknown.length === 0 ? "" : `, only the unknown keys ${unknown.join(", ")}`
       return err(`the configuration has no peers and no address-pools${instead}`)
     }
-    const objects = createObjectSet(resources, installNamespace)
+    const objects = createKubernetesObjectMap(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
     const duplicate = resources.find(
       (resource) => objects.get(toObjectKey(getObjectId(resource, installNamespace))) !== resource,
@@ -52,11 +52,11 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
     if (!compiled.ok) return err(compiled.error[0]?.text ?? "")
     // The old format allowed names that Kubernetes rejects.
     for (const resource of resources)
-      for (const { text } of checkObject(resource).errors)
+      for (const { text } of validateMetallbResource(resource).errors)
         return err(`${formatObjectId(getObjectId(resource, installNamespace))}: ${text}`)
     return ok({ resources, changes: names.changes, unknown })
   } catch (thrown) {
-    if (thrown instanceof ConversionError) return err(thrown.message)
+    if (thrown instanceof LegacyConfigConversionError) return err(thrown.message)
     throw thrown
   }
 }
@@ -64,15 +64,15 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
 /** Finds the one ConfigMap in the file that has the key `config`. */
 function findConfig(text: string): { readonly config: string; readonly namespace: string } {
   const maps = parseDocuments(text).filter((value) => isObject(value) && value["kind"] === "ConfigMap")
-  if (maps.length === 0) throw new ConversionError("not a configmap")
+  if (maps.length === 0) throw new LegacyConfigConversionError("not a configmap")
   const found = maps.flatMap((value) => {
     const config = asString(getObjectAt(value, "data")["config"])
     return config === "" ? [] : [{ config, namespace: asString(getObjectAt(value, "metadata")["namespace"]) }]
   })
   const [only] = found
-  if (only === undefined) throw new ConversionError("bad ConfigMap: no data")
+  if (only === undefined) throw new LegacyConfigConversionError("bad ConfigMap: no data")
   if (found.length > 1)
-    throw new ConversionError(`${found.length} ConfigMaps have the key config. Pass only one of them.`)
+    throw new LegacyConfigConversionError(`${found.length} ConfigMaps have the key config. Pass only one of them.`)
   return only
 }
 
@@ -87,10 +87,11 @@ function parseDocuments(text: string): readonly unknown[] {
 
 function readDocument(document: Document, subject: string): unknown {
   const [syntaxError] = document.errors
-  if (syntaxError) throw new ConversionError(`${subject} is not YAML: ${syntaxError.message.split("\n")[0] ?? ""}`)
+  if (syntaxError)
+    throw new LegacyConfigConversionError(`${subject} is not YAML: ${syntaxError.message.split("\n")[0] ?? ""}`)
   try {
     return document.toJS({ maxAliasCount: 1000 })
   } catch {
-    throw new ConversionError(`${subject} has too many YAML aliases`)
+    throw new LegacyConfigConversionError(`${subject} has too many YAML aliases`)
   }
 }

@@ -35,7 +35,10 @@ const upstreamTemplates =
   /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
 
 /** Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` may carry a keep policy. */
-export function* checkDeletions(release: HelmRelease, liveObjects: readonly JsonObject[]): Iterable<MigrationFinding> {
+export function* checkHelmUpgradeDeletions(
+  release: HelmRelease,
+  liveObjects: readonly JsonObject[],
+): Iterable<MigrationFinding> {
   const { name, chart, subchartPath, objects, parentObjects } = release
   const kept = new Set(
     [...liveObjects, ...parentObjects, ...objects.map(({ object }) => object)].filter(hasKeepPolicy).map(describe),

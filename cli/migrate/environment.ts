@@ -4,7 +4,7 @@ import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
-export function* checkEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
+export function* checkClusterEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
 

@@ -52,7 +52,7 @@ export const findDaemonContainer = (workload: JsonObject, component: MetallbComp
     : undefined
 
 /** Compares the installed version with one such as `0.14.9`. Returns false if the image's tag is not a version. */
-export function isOlderThan({ version }: DetectedInstallation, other: string): boolean {
+export function isInstallationOlderThan({ version }: DetectedInstallation, other: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(other, "en", { numeric: true }) < 0
 }

@@ -1,21 +1,21 @@
 import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, isOlderThan } from "./installed.ts"
+import { type DetectedInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
-import { getEffectiveValue } from "./settings.ts"
-import type { MigratedWorkload } from "./workloads.ts"
+import { getSettingOrDefault } from "./settings.ts"
+import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
 export function* checkScrapeConfiguration(
-  workload: MigratedWorkload,
+  workload: WorkloadToMigrate,
   installed: DetectedInstallation,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
-  const wasHttp = isOlderThan(installed, "0.16.0")
+  const wasHttp = isInstallationOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
-  const port = after && getEffectiveValue(component, after, "--port")
+  const port = after && getSettingOrDefault(component, after, "--port")
   if (wasHttp)
     yield createMigrationFinding(
       "different",

@@ -1,7 +1,7 @@
-import { ConversionError } from "./read.ts"
+import { LegacyConfigConversionError } from "./read.ts"
 
 /** Converts names of the old format to valid Kubernetes names. */
-export class NameSanitizer {
+export class LegacyNameSanitizer {
   /** MetalLB's message for each changed name. */
   readonly changes: string[] = []
 
@@ -13,7 +13,7 @@ export class NameSanitizer {
     if (/^[a-z][-a-z0-9]{0,61}[a-z0-9]$/.test(name)) return name
     const plain = name.slice(0, 63).toLowerCase().replaceAll("_", "-")
     const start = plain.search(/[a-z]/)
-    if (start < 0) throw new ConversionError(`failed to make ${kind} K8S compatible: ${name}`)
+    if (start < 0) throw new LegacyConfigConversionError(`failed to make ${kind} K8S compatible: ${name}`)
     const result = plain.slice(start)
     const message = `Changing ${kind} name from: ${name} to: ${result}`
     if (result !== name && !this.changes.includes(message)) this.changes.push(message)

@@ -1,11 +1,11 @@
 import { isObject } from "../../kubernetes/client/json.ts"
 
 /** An error in the old configuration that aborts the conversion. */
-export class ConversionError extends Error {}
+export class LegacyConfigConversionError extends Error {}
 
 /**
  * A mapping of the old format. Scalars stay strings, so a password `0123` is preserved. Keys are case-insensitive, and
- * unknown keys are ignored, as in MetalLB. Accessors throw `ConversionError` for a wrong type.
+ * unknown keys are ignored, as in MetalLB. Accessors throw `LegacyConfigConversionError` for a wrong type.
  */
 export class LegacyConfigSection {
   readonly #values: ReadonlyMap<string, unknown>
@@ -15,7 +15,7 @@ export class LegacyConfigSection {
 
   constructor(value: unknown, path: string) {
     if (!isAbsent(value) && !isObject(value))
-      throw new ConversionError(`${path || "the configuration"} must be a mapping`)
+      throw new LegacyConfigConversionError(`${path || "the configuration"} must be a mapping`)
     const entries = isObject(value) ? Object.entries(value) : []
     this.#values = new Map(entries.map(([key, entry]) => [key.toLowerCase(), entry]))
     this.path = path
@@ -94,8 +94,8 @@ export class LegacyConfigSection {
     return this.path === "" ? key : `${this.path}.${key}`
   }
 
-  #createTypeError(key: string, expectation: string): ConversionError {
-    return new ConversionError(`${this.#getPath(key)} must be ${expectation}`)
+  #createTypeError(key: string, expectation: string): LegacyConfigConversionError {
+    return new LegacyConfigConversionError(`${this.#getPath(key)} must be ${expectation}`)
   }
 }
 

@@ -1,18 +1,18 @@
 import { formatDuration, parseDurationMs } from "../../common/duration.ts"
 import { quoteGoString } from "../../config/go-text.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import type { NameSanitizer } from "./names.ts"
-import { ConversionError, type LegacyConfigSection } from "./read.ts"
+import type { LegacyNameSanitizer } from "./names.ts"
+import { LegacyConfigConversionError, type LegacyConfigSection } from "./read.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Converts the old configuration to resources, in the order of MetalLB's converter.
  * @throws {ConversionError} for an invalid value.
  */
-export function convertToResources(
+export function convertLegacyConfigToResources(
   config: LegacyConfigSection,
   namespace: string,
-  names: NameSanitizer,
+  names: LegacyNameSanitizer,
 ): readonly JsonObject[] {
   const createResource = (kind: string, name: string, spec: JsonObject, version = "v1beta1"): JsonObject => ({
     apiVersion: `metallb.io/${version}`,
@@ -56,7 +56,7 @@ export function convertToResources(
 
 const omitIfEmpty = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
 
-function convertPeer(peer: LegacyConfigSection, names: NameSanitizer): JsonObject {
+function convertPeer(peer: LegacyConfigSection, names: LegacyNameSanitizer): JsonObject {
   const profile = peer.readText("bfd-profile")
   return {
     myASN: peer.readNumber("my-asn") ?? 0,
@@ -80,7 +80,7 @@ function convertHoldTime(text: string): string {
   if (text === "") return "1m30s"
   const seconds = parseWholeSeconds("hold", text)
   if (seconds !== 0 && seconds < 3)
-    throw new ConversionError(`invalid hold time ${quoteGoString(text)}: must be 0 or >=3s`)
+    throw new LegacyConfigConversionError(`invalid hold time ${quoteGoString(text)}: must be 0 or >=3s`)
   return formatDuration(seconds * 1000)
 }
 
@@ -91,7 +91,7 @@ function parseWholeSeconds(subject: string, text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined) {
     const inner = `time: invalid duration ${quoteGoString(text)}`
-    throw new ConversionError(`invalid ${subject} time ${quoteGoString(text)}: ${inner}`)
+    throw new LegacyConfigConversionError(`invalid ${subject} time ${quoteGoString(text)}: ${inner}`)
   }
   return Math.trunc(ms / 1000)
 }

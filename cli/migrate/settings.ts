@@ -13,7 +13,7 @@ import type { MetallbComponent } from "./installed.ts"
  * Flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. A variable that stands for a flag
  * is listed as that flag. A value from the downward API is its field path.
  */
-export type WorkloadSettings = ReadonlyMap<string, string>
+export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
 
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
@@ -21,14 +21,14 @@ const flags = { controller: controllerFlags, speaker: speakerFlags }
  * Returns the definition of the daemon flag that `setting` names, as `--flag` or as environment variable. Returns undefined if
  * Troupe has no such flag.
  */
-export const findFlag = (component: MetallbComponent, setting: string) =>
+export const findDaemonFlag = (component: MetallbComponent, setting: string) =>
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
 
 /** Reads the settings from a container's `command`, `args` and `env`. */
-export function readSettings(component: MetallbComponent, container: JsonObject): WorkloadSettings {
+export function readDaemonSettings(component: MetallbComponent, container: JsonObject): DaemonFlagsAndEnv {
   const settings = new Map<string, string>()
   function set(setting: string, value: string): void {
-    const flag = findFlag(component, setting)
+    const flag = findDaemonFlag(component, setting)
     settings.set(flag === undefined ? setting : `--${flag.name}`, value)
   }
   for (const { name, value, valueFrom } of asArray(container["env"]).filter(isObject))
@@ -48,7 +48,7 @@ export function readSettings(component: MetallbComponent, container: JsonObject)
 }
 
 /** Returns the chart values that set one flag each, by flag. */
-export const getHelmValueKeys = (component: MetallbComponent): Readonly<Record<string, string>> => ({
+export const getHelmValueKeysByFlag = (component: MetallbComponent): Readonly<Record<string, string>> => ({
   "--port": "prometheus.metricsPort",
   "--health-probe-port": `${component}.livenessProbe.port`,
   "--log-level": `${component}.logLevel`,
@@ -82,7 +82,7 @@ export interface HelmChartInput {
  * Predicts the settings that Troupe's chart gives a daemon for MetalLB's values. Without `chart`, returns those of the plain
  * manifests. A test compares the result with Helm's output.
  */
-export function predictSettings(component: MetallbComponent, chart?: HelmChartInput): WorkloadSettings {
+export function predictDaemonSettings(component: MetallbComponent, chart?: HelmChartInput): DaemonFlagsAndEnv {
   const readValue = (key: string): string => {
     const found = key.split(".").reduce<unknown>((at, name) => getObjectAt(at)[name], chart?.values)
     return typeof found === "number" || found === true ? String(found) : asString(found)
@@ -108,14 +108,16 @@ export function predictSettings(component: MetallbComponent, chart?: HelmChartIn
           "--ml-secret-key-path": "/etc/ml_secret_key",
         }),
   }
-  const fromValues = Object.entries(getHelmValueKeys(component)).map(([flag, key]) => [flag, readValue(key)] as const)
+  const fromValues = Object.entries(getHelmValueKeysByFlag(component)).map(
+    ([flag, key]) => [flag, readValue(key)] as const,
+  )
   const isRendered = (setting: string) =>
     setting === "--bgp-debounce-timeout"
       ? defaults.METALLB_BGP_TYPE === "frr"
       : hasGossip || !/^--(ml-(?!wan)|deployment)/.test(setting)
   return new Map([
     ...[...Object.entries(defaults), ...fromValues].filter(([setting, text]) => text !== "" && isRendered(setting)),
-    ...readSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
+    ...readDaemonSettings(component, { args: own["extraArgs"], env: component === "speaker" ? own["extraEnv"] : [] }),
   ])
 }
 
@@ -130,8 +132,8 @@ function computeChartNames(chart: HelmChartInput | undefined): { readonly prefix
 }
 
 /** Returns the value that a setting has, or its default. */
-export const getEffectiveValue = (
+export const getSettingOrDefault = (
   component: MetallbComponent,
-  settings: WorkloadSettings,
+  settings: DaemonFlagsAndEnv,
   setting: string,
-): string | undefined => settings.get(setting) ?? findFlag(component, setting)?.default
+): string | undefined => settings.get(setting) ?? findDaemonFlag(component, setting)?.default

@@ -23,13 +23,13 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     )
   const reportIgnored = (key: string, text: string) => createMigrationFinding("ignored", `value ${key}`, text)
 
-  if (values["configInline"] && isValueSet(values["configInline"]))
+  if (values["configInline"] && isHelmValueSet(values["configInline"]))
     yield reportRejected("configInline", "Convert it to resources with troupe migrate configmap.", "false")
   const { frr, bgpDebounceTimeout } = getObjectAt(values, "speaker")
   const { enabled, external } = getObjectAt(values, "frrk8s")
   if (enabled === true && external !== true)
     yield reportIgnored("frrk8s.enabled", "Troupe's speakers implement BGP themselves and do not need frr-k8s.")
-  if (isValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
+  if (isHelmValueSet(bgpDebounceTimeout) && getObjectAt(frr)["enabled"] !== true)
     yield reportIgnored("speaker.bgpDebounceTimeout", "This value only delays FRR reloads, and FRR is not enabled.")
   for (const component of metallbComponents) {
     const image = getObjectAt(values, component, "image")
@@ -52,7 +52,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
 }
 
 /** Returns false for an absent value, and for an empty text, list or map. */
-export const isValueSet = (value: unknown): boolean =>
+export const isHelmValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 
 function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly string[] {
@@ -60,6 +60,6 @@ function findUnknownKeys(values: unknown, { properties }: JsonObject): readonly 
   return Object.entries(values).flatMap(([key, value]) => {
     if (Object.hasOwn(properties, key))
       return findUnknownKeys(value, getObjectAt(properties, key)).map((inner) => `${key}.${inner}`)
-    return isValueSet(value) && !key.startsWith("x-") ? [key] : []
+    return isHelmValueSet(value) && !key.startsWith("x-") ? [key] : []
   })
 }

@@ -10,32 +10,32 @@ import {
 } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import {
-  getEffectiveValue,
-  findFlag,
-  predictSettings,
-  readSettings,
-  type WorkloadSettings,
-  getHelmValueKeys,
+  getSettingOrDefault,
+  findDaemonFlag,
+  predictDaemonSettings,
+  readDaemonSettings,
+  type DaemonFlagsAndEnv,
+  getHelmValueKeysByFlag,
 } from "./settings.ts"
-import { isValueSet, formatHelmSetOption } from "./values.ts"
+import { isHelmValueSet, formatHelmSetOption } from "./values.ts"
 
 /** The Deployment or DaemonSet of a daemon, before and after the migration. */
-export interface MigratedWorkload {
+export interface WorkloadToMigrate {
   readonly component: MetallbComponent
   readonly live: JsonObject
   /** The manifest that Helm or kubectl applied last, or `live` if it is not recorded. */
   readonly applied: JsonObject
-  readonly before: WorkloadSettings
+  readonly before: DaemonFlagsAndEnv
   /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
-  readonly after: WorkloadSettings | undefined
+  readonly after: DaemonFlagsAndEnv | undefined
 }
 
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
-export function readWorkloads(
+export function readWorkloadsToMigrate(
   objects: readonly JsonObject[],
   { namespace, by }: DetectedInstallation,
   release: HelmRelease | undefined,
-): readonly MigratedWorkload[] {
+): readonly WorkloadToMigrate[] {
   return metallbComponents.flatMap((component) => {
     const candidates = objects.filter(
       (object) =>
@@ -51,20 +51,20 @@ export function readWorkloads(
     const lastApplied = getObjectAt(live, "metadata", "annotations")["kubectl.kubernetes.io/last-applied-configuration"]
     const rendered = release?.objects.find(({ object }) => findDaemonContainer(object, component) !== undefined)?.object
     const applied = rendered ?? getObjectAt(parseJson(asString(lastApplied)) ?? live)
-    const before = readSettings(component, findDaemonContainer(live, component) ?? {})
+    const before = readDaemonSettings(component, findDaemonContainer(live, component) ?? {})
     const workload = { component, live, applied, before }
     if (by === "operator") return { ...workload, after: before }
     if (by !== "manifests" && release === undefined) return { ...workload, after: undefined }
     // An upgrade replaces the container's `args` as a whole, but keeps `env` entries that were added by hand.
     const readVariables = (object: JsonObject) =>
-      readSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
+      readDaemonSettings(component, { env: findDaemonContainer(object, component)?.["env"] })
     const addedManually = [...readVariables(live)].filter(([name]) => !readVariables(applied).has(name))
     const chart = release && {
       releaseName: release.name,
       chartName: release.subchartPath.at(-1) ?? "metallb",
       values: release.values,
     }
-    return { ...workload, after: new Map([...addedManually, ...predictSettings(component, chart)]) }
+    return { ...workload, after: new Map([...addedManually, ...predictDaemonSettings(component, chart)]) }
   })
 }
 
@@ -76,8 +76,8 @@ const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
 /** Compares each flag and variable of the running Pods with its value after the migration. */
-export function* checkSettings(
-  { component, before, after }: MigratedWorkload,
+export function* checkDaemonSettingChanges(
+  { component, before, after }: WorkloadToMigrate,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const subject = `${component} flags and variables`
@@ -92,7 +92,7 @@ export function* checkSettings(
   let unchanged = 0
   let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
-    const next = getEffectiveValue(component, after, setting)
+    const next = getSettingOrDefault(component, after, setting)
     const isFlag = setting.startsWith("--")
     // Do not print the value of an environment variable, because it may be a credential.
     const subject = isFlag
@@ -104,7 +104,7 @@ export function* checkSettings(
         : isFlag
           ? `It becomes ${next}.`
           : "Its value changes."
-    if (isFlag && findFlag(component, setting) === undefined)
+    if (isFlag && findDaemonFlag(component, setting) === undefined)
       yield createMigrationFinding("lost", subject, "Troupe has no such flag.")
     else if (next === value) unchanged++
     else if (harmlessSettings.test(setting)) yield createMigrationFinding("different", subject, change)
@@ -112,7 +112,7 @@ export function* checkSettings(
       yield createMigrationFinding("first", subject, `${change} Set it in Troupe's manifests before you apply them.`)
     else if (!isFlag) yield createMigrationFinding("first", subject, `${change} Set it again after the upgrade.`)
     else {
-      const key = getHelmValueKeys(component)[setting]
+      const key = getHelmValueKeysByFlag(component)[setting]
       const option =
         key === undefined
           ? formatHelmSetOption(release, `${component}.extraArgs[${extraArgs++}]`, `${setting}=${value}`)
@@ -130,8 +130,8 @@ export function* checkSettings(
 }
 
 /** Lists the customized fields of a Pod template that Troupe's manifests or chart would remove. */
-export function* checkPodSpec(
-  { component, live, applied }: MigratedWorkload,
+export function* checkLostPodSpecFields(
+  { component, live, applied }: WorkloadToMigrate,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const getPodSpec = (workload: JsonObject) => getObjectAt(workload, "spec", "template", "spec")
@@ -152,7 +152,7 @@ export function* checkPodSpec(
   }
   const values = { ...release?.values, ...getObjectAt(release?.values, component) }
   for (const [field, value] of Object.entries(customized))
-    if (isValueSet(value) && !isValueSet(values[field]))
+    if (isHelmValueSet(value) && !isHelmValueSet(values[field]))
       yield createMigrationFinding(
         "first",
         `${component} ${field}`,
@@ -175,7 +175,7 @@ const unitBytes: Readonly<Record<string, number>> = {
 
 /** Compares the limits of a daemon's container with what Troupe needs for this many Services. */
 export function* checkResourceLimits(
-  { component, live }: MigratedWorkload,
+  { component, live }: WorkloadToMigrate,
   serviceCount: number,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {

@@ -1,13 +1,13 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
-import type { AddressOwnership } from "./ownership.ts"
-import { defendIntervalMs, pauseToleranceMs } from "./settings.ts"
-import type { AddressClaim, SegmentContext } from "./state.ts"
+import type { AddressOwnershipTracker } from "./ownership.ts"
+import { addressDefendIntervalMs, peerPauseToleranceMs } from "./settings.ts"
+import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
   /** The conflicting ARP or NDP packet to handle at `dueMs`. If it is undefined, the conflict ends at `dueMs`. */
-  claim: AddressClaim | undefined
+  claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
   reportedMs: number
@@ -31,18 +31,18 @@ const lookupValidMs = 60_000
  * Handles ARP and NDP packets in which another host claims an address of this node. They do not prove that a speaker is
  * alive, but they matter because clients use the MAC from the latest packet.
  */
-export class ConflictHandler {
+export class AddressConflictHandler {
   dueMs = Infinity
-  readonly #context: SegmentContext
+  readonly #context: SegmentLivenessContext
   readonly #detector: FailureDetector
-  readonly #ownership: AddressOwnership
+  readonly #ownership: AddressOwnershipTracker
   readonly #disputes = new Map<Ip, Dispute>()
   /** The ARP or NDP lookups for members that publish no MACs, by node address. */
   readonly #lookups = new Map<Ip, { readonly name: string; readonly sentMs: number; mac?: string }>()
   /** A cache of member names by MAC, built on demand. */
   #names: Map<string, string> | undefined
 
-  constructor(context: SegmentContext, detector: FailureDetector, ownership: AddressOwnership) {
+  constructor(context: SegmentLivenessContext, detector: FailureDetector, ownership: AddressOwnershipTracker) {
     this.#context = context
     this.#detector = detector
     this.#ownership = ownership
@@ -55,7 +55,7 @@ export class ConflictHandler {
       if (this.#context.members.get(name)?.address !== ip) this.#lookups.delete(ip)
   }
 
-  onClaim(claim: AddressClaim): void {
+  onClaim(claim: ArpNdpAddressClaim): void {
     const { ip, mac, gratuitous } = claim
     const lookup = this.#lookups.get(ip)
     if (lookup !== undefined && lookup.mac !== mac) {
@@ -114,7 +114,7 @@ export class ConflictHandler {
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // The peer announces but sends no heartbeats, so they are probably filtered. If they still arrive, the peer cannot
     // receive, and it remains failed.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > pauseToleranceMs) {
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > peerPauseToleranceMs) {
       peer.isFiltered = true
       // Keep probing the peer. It may instead be a speaker that has just restarted, and that may fail again.
       this.#detector.forwarding.track(peer)
@@ -124,7 +124,7 @@ export class ConflictHandler {
     this.#detector.probe(name)
   }
 
-  #resolve(dispute: Dispute, claim: AddressClaim, nowMs: number): void {
+  #resolve(dispute: Dispute, claim: ArpNdpAddressClaim, nowMs: number): void {
     const { ip, mac, gratuitous } = claim
     const name = this.#findMemberName(mac)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -137,11 +137,11 @@ export class ConflictHandler {
       else if (gratuitous && this.#context.config.liveness) this.#onContest(dispute, claim, name, nowMs)
     }
     dispute.claim = undefined
-    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : defendIntervalMs)
+    dispute.dueMs = nowMs + (this.#ownership.getState(ip) === "ceased" ? ceaseMs : addressDefendIntervalMs)
   }
 
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
-  #onContest(dispute: Dispute, { ip, mac }: AddressClaim, by: string, nowMs: number): void {
+  #onContest(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
     // If the two nodes exchange no heartbeats, the lower-ranked node does not defend the address, so clients use the
     // higher-ranked node.
@@ -152,7 +152,7 @@ export class ConflictHandler {
       dispute.defendedMs = nowMs
       this.#ownership.reclaim(ip)
     }
-    if (nowMs - dispute.reportedMs < defendIntervalMs) return
+    if (nowMs - dispute.reportedMs < addressDefendIntervalMs) return
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
@@ -163,10 +163,10 @@ export class ConflictHandler {
   }
 
   /** Handles a host outside the cluster that uses the address (RFC 5227 §2.4). */
-  #onConflict(dispute: Dispute, { ip, mac }: AddressClaim, nowMs: number): void {
+  #onConflict(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, nowMs: number): void {
     const { host, counts, config } = this.#context
     counts.conflicts++
-    if (nowMs - dispute.defendedMs >= defendIntervalMs || dispute.defences > 0) {
+    if (nowMs - dispute.defendedMs >= addressDefendIntervalMs || dispute.defences > 0) {
       dispute.defendedMs = nowMs
       dispute.defences = 0
       host.announce(ip, "once")

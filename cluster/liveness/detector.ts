@@ -1,17 +1,22 @@
-import type { Heartbeat, HeartbeatSuspect } from "../../protocols/heartbeat/message.ts"
-import { computeSilenceDeadlineMs, type SilenceEvidence, classifySilence, computeRetryIntervalMs } from "./silence.ts"
-import { ForwardingMonitor } from "./forwarding.ts"
+import type { Heartbeat, HeartbeatSuspectedNode } from "../../protocols/heartbeat/message.ts"
+import {
+  computePeerSilenceTimeoutMs,
+  type PeerSilenceEvidence,
+  classifyPeerSilence,
+  computePingRetryIntervalMs,
+} from "./silence.ts"
+import { FailedPeerForwardingMonitor } from "./forwarding.ts"
 import { HeartbeatOutbox } from "./outbox.ts"
 import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
 import {
   heartbeatIntervalMs,
   maxTimerLagMs,
-  minMissedPings,
-  minAckTimeoutMs,
-  monitorsPerNode,
-  pauseToleranceMs,
+  minMissedPingsForFailure,
+  minHeartbeatAckTimeoutMs,
+  heartbeatMonitorsPerNode,
+  peerPauseToleranceMs,
 } from "./settings.ts"
-import type { SegmentMember, SegmentContext } from "./state.ts"
+import type { SegmentGossipMember, SegmentLivenessContext } from "./state.ts"
 
 /**
  * The callbacks of a `FailureDetector`. They receive peer failures, and provide the address information that heartbeats
@@ -54,10 +59,10 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
-  readonly forwarding: ForwardingMonitor
+  readonly forwarding: FailedPeerForwardingMonitor
   /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
   mutedUntilMs = 0
-  readonly #context: SegmentContext
+  readonly #context: SegmentLivenessContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
   readonly #outbox: HeartbeatOutbox
@@ -80,11 +85,11 @@ export class FailureDetector {
   #nextHelloMs = 0
   #helloIntervalMs = heartbeatIntervalMs
 
-  constructor(context: SegmentContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
+  constructor(context: SegmentLivenessContext, listener: FailureDetectorListener, options: FailureDetectorOptions) {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new ForwardingMonitor(context)
+    this.forwarding = new FailedPeerForwardingMonitor(context)
     this.#outbox = new HeartbeatOutbox(context.host)
   }
 
@@ -118,7 +123,7 @@ export class FailureDetector {
   }
 
   /** Updates the monitored peers after the gossip members or the configuration have changed. */
-  update(before: ReadonlyMap<string, SegmentMember>): void {
+  update(before: ReadonlyMap<string, SegmentGossipMember>): void {
     const { config, members } = this.#context
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
@@ -149,7 +154,8 @@ export class FailureDetector {
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
     if (peer === undefined) return
-    const pauseMs = peer.suspicion === undefined && peer.failure === undefined ? minAckTimeoutMs : heartbeatIntervalMs
+    const pauseMs =
+      peer.suspicion === undefined && peer.failure === undefined ? minHeartbeatAckTimeoutMs : heartbeatIntervalMs
     if (this.#context.host.nowMs() - peer.pingedMs < pauseMs) return
     if (when === "now") this.#ping(peer)
     else this.#defer(peer)
@@ -231,7 +237,7 @@ export class FailureDetector {
     // Ping the monitoring peers that sent a hello. A peer that has just started discovers this node through the ping.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
-    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, monitorsPerNode))
+    for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
       if (peer.suspicion === undefined && peer.failure === undefined) this.#defer(peer)
   }
 
@@ -283,14 +289,18 @@ export class FailureDetector {
     peer.unansweredPings++
     counts.probesSent++
     if (isOverdue) counts.probesMissed++
-    const suspects: HeartbeatSuspect[] = []
+    const suspects: HeartbeatSuspectedNode[] = []
     for (const other of this.#suspects) {
       const isSuspected = (other.suspicion?.pings ?? 0) > (this.#subjects.includes(other) ? 2 : 1)
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
     const addresses = this.#listener.buildPingPayload(peer.name)
     // One retry is a broadcast, in case the peer's MAC has changed.
-    this.#send("ping", pings === minMissedPings - 1 ? undefined : peer.mac, { to: peer.name, suspects, addresses })
+    this.#send("ping", pings === minMissedPingsForFailure - 1 ? undefined : peer.mac, {
+      to: peer.name,
+      suspects,
+      addresses,
+    })
     if (isOverdue && pings > 2 && peer.cause === undefined && this.#isRelevant(peer)) this.#probePort(peer)
   }
 
@@ -302,7 +312,7 @@ export class FailureDetector {
   #acknowledge(ping: Heartbeat, sender: MonitoredPeer | undefined): void {
     const nowMs = this.#context.host.nowMs()
     if (nowMs < this.mutedUntilMs) return
-    const suspects: HeartbeatSuspect[] = []
+    const suspects: HeartbeatSuspectedNode[] = []
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
@@ -354,7 +364,7 @@ export class FailureDetector {
    * Handles another node's alert that a peer is down. Pings that peer, and asks the alerting node to confirm the failure in
    * an ack.
    */
-  #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspect[]): void {
+  #onAlert(monitor: MonitoredPeer, [suspect]: readonly HeartbeatSuspectedNode[]): void {
     const peer = suspect && this.peers.get(suspect.name)
     if (peer === undefined || peer.failure !== undefined || !this.#isRelevant(peer)) return
     this.probe(peer.name)
@@ -363,12 +373,12 @@ export class FailureDetector {
     if (this.#subjects.includes(peer)) this.#ping(monitor)
     // Only the node that is next in line asks the alerting nodes for confirmation, so that they are not flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
-      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-monitorsPerNode)
+      suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
     }
   }
 
-  #confirm(by: string, suspects: readonly HeartbeatSuspect[], nowMs: number): void {
+  #confirm(by: string, suspects: readonly HeartbeatSuspectedNode[], nowMs: number): void {
     for (const { name, cause, isConfirmed = false } of suspects) {
       const suspicion = this.peers.get(name)?.suspicion
       if (suspicion === undefined || cause === undefined || suspicion.confirmation?.isConfirmed === true) continue
@@ -386,14 +396,14 @@ export class FailureDetector {
       return this.#listener.onRejoin()
     }
     const isSubject = this.#subjects.includes(peer)
-    const evidence: SilenceEvidence = {
+    const evidence: PeerSilenceEvidence = {
       missedPings: suspicion.pings,
       silentMs: nowMs - suspicion.sinceMs,
       timeoutMs: this.#getTimeoutMs(peer),
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? classifySilence(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? classifyPeerSilence(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
@@ -417,16 +427,16 @@ export class FailureDetector {
     if (verdict !== undefined) this.#listener.onPeerChange(peer)
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
-    const isRetry = suspicion.pings < minMissedPings
-    const isRecent = evidence.silentMs < computeSilenceDeadlineMs(evidence) + pauseToleranceMs
-    suspicion.dueMs = nowMs + (isRecent ? computeRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
+    const isRetry = suspicion.pings < minMissedPingsForFailure
+    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + peerPauseToleranceMs
+    suspicion.dueMs = nowMs + (isRecent ? computePingRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
     else if (isRetry || (!isSubject && nowMs - peer.pingedMs >= evidence.silentMs / 4)) this.#defer(peer)
     if (isRetry && monitor !== undefined && !isConfirmed) this.#ping(monitor)
     // Probe the gossip port again. A killed process can appear to accept connections until the kernel has freed its memory.
     if (suspicion.port !== "accepts" || cause !== undefined || nowMs < peer.nextPortProbeMs) return
-    peer.nextPortProbeMs = nowMs + 2 * computeRetryIntervalMs(evidence.timeoutMs)
+    peer.nextPortProbeMs = nowMs + 2 * computePingRetryIntervalMs(evidence.timeoutMs)
     this.#probePort(peer)
   }
 
@@ -437,7 +447,7 @@ export class FailureDetector {
   #findConfirmation(
     peer: MonitoredPeer,
     suspicion: PeerSuspicion,
-    { silentMs, timeoutMs }: SilenceEvidence,
+    { silentMs, timeoutMs }: PeerSilenceEvidence,
   ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
@@ -445,11 +455,14 @@ export class FailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return "that node is not a live gossip member"
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= pauseToleranceMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= peerPauseToleranceMs)) return undefined
     // Test this node's own link first, because a node that cannot receive must not take addresses over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "the local link works, because other hosts answer on it"
-    if (linkTestMs === undefined || host.nowMs() - linkTestMs >= Math.max(pauseToleranceMs, timeoutMs, silentMs / 8)) {
+    if (
+      linkTestMs === undefined ||
+      host.nowMs() - linkTestMs >= Math.max(peerPauseToleranceMs, timeoutMs, silentMs / 8)
+    ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()
       host.testLink(member.address)
@@ -508,8 +521,8 @@ export class FailureDetector {
   }
 
   #updateSubjects(): void {
-    this.#subjects = this.#ring.slice(0, monitorsPerNode)
-    this.#monitors = this.#ring.slice(-monitorsPerNode)
+    this.#subjects = this.#ring.slice(0, heartbeatMonitorsPerNode)
+    this.#monitors = this.#ring.slice(-heartbeatMonitorsPerNode)
     if (this.#ring.length === 0) this.#nextRoundMs = Infinity
     else if (this.#nextRoundMs === Infinity) this.#nextRoundMs = this.#context.host.nowMs()
     this.#publishNodes()

@@ -1,12 +1,12 @@
 import type { MonitoredPeer } from "./peer.ts"
-import { heartbeatIntervalMs, maxUnannouncedMs } from "./settings.ts"
-import type { SegmentContext } from "./state.ts"
+import { heartbeatIntervalMs, maxSilentTakeoverMs } from "./settings.ts"
+import type { SegmentLivenessContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
  * traffic of its addresses, and moving its clients would break their connections.
  */
-export class ForwardingMonitor {
+export class FailedPeerForwardingMonitor {
   /** When `tick` has to run next. */
   dueMs = Infinity
   /**
@@ -14,11 +14,11 @@ export class ForwardingMonitor {
    * unanswered TCP probes are not counted.
    */
   lastAckMs = -Infinity
-  readonly #context: SegmentContext
+  readonly #context: SegmentLivenessContext
   readonly #peers = new Map<MonitoredPeer, { readonly endMs: number; silentMs: number }>()
   #probedMs = 0
 
-  constructor(context: SegmentContext) {
+  constructor(context: SegmentLivenessContext) {
     this.#context = context
   }
 
@@ -31,11 +31,11 @@ export class ForwardingMonitor {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
-  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxUnannouncedMs`. */
+  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxSilentTakeoverMs`. */
   track(peer: MonitoredPeer): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxUnannouncedMs, silentMs: 0 })
+    this.#peers.set(peer, { endMs: nowMs + maxSilentTakeoverMs, silentMs: 0 })
     this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
   }
 

@@ -1,7 +1,7 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import { heartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
-import type { SegmentEnvironment } from "./state.ts"
+import type { SegmentLivenessEnvironment } from "./state.ts"
 
 interface Queued {
   readonly message: Heartbeat
@@ -16,7 +16,7 @@ const maxQueued = 1024
  * later sent together in one frame. That frame is a broadcast if it has several recipients.
  */
 export class HeartbeatOutbox {
-  readonly #host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">
+  readonly #host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
    * The state of the token bucket, as the time at which it had no tokens. It starts empty, so that restarts cannot exceed the
@@ -24,7 +24,7 @@ export class HeartbeatOutbox {
    */
   #emptyMs: number
 
-  constructor(host: Pick<SegmentEnvironment, "nowMs" | "send" | "countDrop">) {
+  constructor(host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">) {
     this.#host = host
     this.#emptyMs = host.nowMs()
   }

@@ -1,15 +1,20 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  type HeartbeatAddressState,
+  type HeartbeatAddressOwnership,
   type Heartbeat,
   maxHeartbeatAddresses,
-  claimPrecedences,
+  addressOwnershipRanks,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { PeerFailure, MonitoredPeer } from "./peer.ts"
-import { defendIntervalMs, gossipConvergenceMs, handOverTimeoutMs, minMissedPings } from "./settings.ts"
-import type { ElectionOverrides, SegmentContext, RankedAddress } from "./state.ts"
+import {
+  addressDefendIntervalMs,
+  gossipConvergenceMs,
+  handOverTimeoutMs,
+  minMissedPingsForFailure,
+} from "./settings.ts"
+import type { ElectionOverrides, SegmentLivenessContext, AddressElectionRank } from "./state.ts"
 
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
@@ -60,13 +65,13 @@ const isActive = (entry: Entry | undefined): entry is Active => entry?.state ===
 /**
  * Decides which addresses this node answers for on one segment, from the election and the failure detector's verdicts.
  */
-export class AddressOwnership {
-  readonly table = new Map<Ip, RankedAddress>()
+export class AddressOwnershipTracker {
+  readonly table = new Map<Ip, AddressElectionRank>()
   /** For each peer, the addresses that the next pings ask about: does the peer answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
   /** When the next hand-over ends or the next announcement is repeated. */
   dueMs = Infinity
-  readonly #context: SegmentContext
+  readonly #context: SegmentLivenessContext
   readonly #detector: FailureDetector
   readonly #entries = new Map<Ip, Entry>()
   readonly #deviations = {
@@ -81,7 +86,7 @@ export class AddressOwnership {
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
-  constructor(context: SegmentContext, detector: FailureDetector) {
+  constructor(context: SegmentLivenessContext, detector: FailureDetector) {
     this.#context = context
     this.#detector = detector
   }
@@ -129,7 +134,7 @@ export class AddressOwnership {
    * Adds or replaces an election result. `wasAnswered` is true if the interface answered for the address before this actor
    * started.
    */
-  upsert(watched: RankedAddress, wasAnswered: boolean): void {
+  upsert(watched: AddressElectionRank, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
   }
@@ -187,7 +192,7 @@ export class AddressOwnership {
   }
 
   /** Returns the addresses that the next ping asks the peer about. If they do not all fit into one ping, they take turns. */
-  buildPingPayload(name: string): readonly HeartbeatAddressState[] {
+  buildPingPayload(name: string): readonly HeartbeatAddressOwnership[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
     const next = ips.values().take(maxHeartbeatAddresses).toArray()
@@ -199,7 +204,7 @@ export class AddressOwnership {
    * Returns this node's state for each address that a peer's ping asks about. If the peer has released an address, this node
    * announces it again, so that clients switch to this node.
    */
-  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressState[] {
+  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressOwnership[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
       else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
@@ -322,7 +327,7 @@ export class AddressOwnership {
    * Returns the failure that heartbeats have detected for a member that is alive in gossip. Returns undefined if the member
    * may still answer for the address.
    */
-  #getFailure(name: string, { ip, elsewhere }: RankedAddress): PeerFailure | undefined {
+  #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerFailure | undefined {
     const { peers } = this.#detector
     if (peers.size === 0) return undefined
     const peer = peers.get(name)
@@ -337,7 +342,7 @@ export class AddressOwnership {
   }
 
   #acquire(
-    watched: RankedAddress,
+    watched: AddressElectionRank,
     entry: Entry | undefined,
     state: Active["state"],
     replaced?: PeerFailure & { from: string },
@@ -362,7 +367,7 @@ export class AddressOwnership {
    * heartbeats.
    */
   #succeed(
-    { ip, role, ahead }: RankedAddress,
+    { ip, role, ahead }: AddressElectionRank,
     from: string | undefined,
     failure: PeerFailure | undefined,
     firstIndex = ahead.indexOf(from ?? "") + 1,
@@ -370,7 +375,7 @@ export class AddressOwnership {
   ): void {
     const { host, members, counts } = this.#context
     const isPresent = (name: string) =>
-      this.#isReachable(name) && (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedPings
+      this.#isReachable(name) && (this.#detector.peers.get(name)?.unansweredPings ?? 0) < minMissedPingsForFailure
     const holder = ahead.find((name, i) => i >= firstIndex && members.get(name)?.state === "dead" && isPresent(name))
     if (holder !== undefined) {
       this.#set(ip, { state: "yielded", holder, sinceMs: host.nowMs() })
@@ -415,15 +420,15 @@ export class AddressOwnership {
     ip: Ip,
     entry: Active,
     { from, mac }: Pick<Heartbeat, "from" | "mac">,
-    peerPrecedence: HeartbeatAddressState["precedence"],
+    peerPrecedence: HeartbeatAddressOwnership["precedence"],
   ) {
     const { host, config } = this.#context
     const ownPrecedence = this.#getPrecedence(ip, from)
-    const lead = claimPrecedences.indexOf(ownPrecedence) - claimPrecedences.indexOf(peerPrecedence)
+    const lead = addressOwnershipRanks.indexOf(ownPrecedence) - addressOwnershipRanks.indexOf(peerPrecedence)
     if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ownPrecedence === "disputed") {
-      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > defendIntervalMs) {
+      if (entry.competitor?.name !== from || nowMs - entry.competitor.sinceMs > addressDefendIntervalMs) {
         entry.competitor = { name: from, sinceMs: nowMs }
         host.report({ kind: "contested", ip, by: from, mac, defended: false })
       }
@@ -434,7 +439,7 @@ export class AddressOwnership {
     return true
   }
 
-  #getPrecedence(ip: Ip, peer: string): HeartbeatAddressState["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): HeartbeatAddressOwnership["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)
@@ -442,7 +447,7 @@ export class AddressOwnership {
     return isReleased ? "released" : "none"
   }
 
-  #rank({ role, ahead, aheadWithStaleGossip }: RankedAddress, peer: string): "second" | "disputed" | "first" {
+  #rank({ role, ahead, aheadWithStaleGossip }: AddressElectionRank, peer: string): "second" | "disputed" | "first" {
     if (ahead.includes(peer)) return "second"
     return role !== "own" || aheadWithStaleGossip?.includes(peer) === true ? "disputed" : "first"
   }
@@ -457,7 +462,7 @@ export class AddressOwnership {
     this.#context.host.report({ kind: "yielded", ip, to, mac })
   }
 
-  #reportSplit({ ip, role }: RankedAddress, entry: Entry & { state: "yielded" }, mac: string): void {
+  #reportSplit({ ip, role }: AddressElectionRank, entry: Entry & { state: "yielded" }, mac: string): void {
     const { host, counts } = this.#context
     if (entry.isReported === true || host.nowMs() - entry.sinceMs < 1.5 * gossipConvergenceMs) return
     entry.isReported = true

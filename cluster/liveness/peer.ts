@@ -1,5 +1,5 @@
-import type { FailureCause } from "../../protocols/heartbeat/message.ts"
-import { minAckTimeoutMs } from "./settings.ts"
+import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
+import { minHeartbeatAckTimeoutMs } from "./settings.ts"
 
 /**
  * The evidence that a peer has failed. It is collected from the first unanswered ping until the peer answers or is declared
@@ -12,7 +12,7 @@ export interface PeerSuspicion {
   dueMs: number
   port?: "accepts" | "refused"
   /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
-  cause?: FailureCause
+  cause?: NodeFailureCause
   /** When this node last tested its own link with ARP or NDP requests. It does so if no other node confirms the failure. */
   linkTestMs?: number
   /** Whether an earlier link test got no reply. */
@@ -23,12 +23,12 @@ export interface PeerSuspicion {
    * Another node's report that it cannot reach the peer either. `isConfirmed` is true if that node has already declared the
    * peer down.
    */
-  confirmation?: { readonly by: string; readonly cause: FailureCause; readonly isConfirmed: boolean }
+  confirmation?: { readonly by: string; readonly cause: NodeFailureCause; readonly isConfirmed: boolean }
 }
 
 /** Why a peer is down on a segment. */
 export interface PeerFailure {
-  readonly cause: FailureCause
+  readonly cause: NodeFailureCause
   readonly reasons: readonly string[]
 }
 
@@ -86,11 +86,11 @@ export class MonitoredPeer {
 
   /** The ack timeout: one and a half times the longest recent round trip. */
   get timeoutMs(): number {
-    return Math.max(minAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
+    return Math.max(minHeartbeatAckTimeoutMs, 1.5 * Math.max(...this.#roundTripsMs))
   }
 
   /** Why the peer does not answer this node, confirmed or not. Undefined while it answers. */
-  get cause(): FailureCause | undefined {
+  get cause(): NodeFailureCause | undefined {
     return this.failure?.cause ?? this.suspicion?.cause
   }
 

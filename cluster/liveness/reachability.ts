@@ -1,10 +1,10 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { AddressOwnership } from "./ownership.ts"
-import type { SegmentContext } from "./state.ts"
+import type { AddressOwnershipTracker } from "./ownership.ts"
+import type { SegmentLivenessContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
-export interface ReachabilityResult {
+export interface ArpNdpReachabilityResult {
   /** Addresses whose owner answers heartbeats but not ARP or NDP, each with the owner's name. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** The checked nodes whose ARP or NDP replies arrive on this segment. */
@@ -20,9 +20,9 @@ const maxUnanswered = 1024
  * Detects switches that drop ARP or NDP for Service addresses. Once a second, each node names one of its addresses in a
  * heartbeat ack, and a peer sends an ARP or NDP request for that address. Failures are reported, but never cause a failover.
  */
-export class ReachabilityChecker {
-  readonly #context: SegmentContext
-  readonly #ownership: AddressOwnership
+export class ArpNdpReachabilityChecker {
+  readonly #context: SegmentLivenessContext
+  readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
   /**
@@ -32,12 +32,12 @@ export class ReachabilityChecker {
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
-  constructor(context: SegmentContext, ownership: AddressOwnership) {
+  constructor(context: SegmentLivenessContext, ownership: AddressOwnershipTracker) {
     this.#context = context
     this.#ownership = ownership
   }
 
-  get result(): ReachabilityResult {
+  get result(): ArpNdpReachabilityResult {
     const nowMs = this.#context.host.nowMs()
     const subject = this.#subject
     if (subject === undefined || nowMs - subject.sampledMs > reportAfterMs)

@@ -1,18 +1,18 @@
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { ConflictHandler } from "./conflicts.ts"
+import { AddressConflictHandler } from "./conflicts.ts"
 import { FailureDetector, type FailureDetectorListener, type FailureDetectorOptions } from "./detector.ts"
-import { AddressOwnership } from "./ownership.ts"
-import { ReachabilityChecker, type ReachabilityResult } from "./reachability.ts"
+import { AddressOwnershipTracker } from "./ownership.ts"
+import { ArpNdpReachabilityChecker, type ArpNdpReachabilityResult } from "./reachability.ts"
 import { heartbeatIntervalMs } from "./settings.ts"
 import {
   type ElectionOverrides,
-  type AddressClaim,
-  type SegmentConfig,
+  type ArpNdpAddressClaim,
+  type SegmentLivenessConfig,
   type LivenessCounts,
-  noLivenessCounts,
-  type SegmentContext,
-  type SegmentEnvironment,
+  emptyLivenessCounts,
+  type SegmentLivenessContext,
+  type SegmentLivenessEnvironment,
 } from "./state.ts"
 
 /** The state of heartbeats on one interface, for `troupe status`. */
@@ -27,21 +27,21 @@ export interface HeartbeatStatus {
  * Detects failed peers on one interface, and decides which addresses this node answers for. It is deterministic and does no
  * I/O. After each method call, the caller must schedule `tick` for `dueMs`.
  */
-export class SegmentLiveness {
-  readonly #context: SegmentContext
+export class SegmentLivenessMonitor {
+  readonly #context: SegmentLivenessContext
   readonly #detector: FailureDetector
-  readonly #ownership: AddressOwnership
-  readonly #conflicts: ConflictHandler
-  readonly #reachability: ReachabilityChecker
-  #members: SegmentConfig["members"] = []
+  readonly #ownership: AddressOwnershipTracker
+  readonly #conflicts: AddressConflictHandler
+  readonly #reachability: ArpNdpReachabilityChecker
+  #members: SegmentLivenessConfig["members"] = []
 
-  constructor(host: SegmentEnvironment, options: FailureDetectorOptions) {
+  constructor(host: SegmentLivenessEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...noLivenessCounts } }
+    this.#context = { host, config, members: new Map(), counts: { ...emptyLivenessCounts } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
-    this.#ownership = new AddressOwnership(this.#context, this.#detector)
-    this.#conflicts = new ConflictHandler(this.#context, this.#detector, this.#ownership)
-    this.#reachability = new ReachabilityChecker(this.#context, this.#ownership)
+    this.#ownership = new AddressOwnershipTracker(this.#context, this.#detector)
+    this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
+    this.#reachability = new ArpNdpReachabilityChecker(this.#context, this.#ownership)
   }
 
   /** When `tick` has to run next, or Infinity. */
@@ -54,7 +54,7 @@ export class SegmentLiveness {
     return this.#ownership.answering
   }
 
-  get reachability(): ReachabilityResult {
+  get reachability(): ArpNdpReachabilityResult {
     return this.#reachability.result
   }
 
@@ -68,7 +68,7 @@ export class SegmentLiveness {
   /** Returns the failure detection counters and resets them. */
   takeCounts(): LivenessCounts {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, noLivenessCounts)
+    Object.assign(this.#context.counts, emptyLivenessCounts)
     return counts
   }
 
@@ -76,7 +76,7 @@ export class SegmentLiveness {
    * Applies election results. If `removed` is set, `desired.addresses` lists only changed addresses; otherwise it lists all.
    * `inherited` lists the addresses that the interface answered for before this actor started.
    */
-  update(desired: SegmentConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
+  update(desired: SegmentLivenessConfig, removed?: readonly Ip[], inherited?: ElectionOverrides): void {
     const { self, mac, liveness, conflictPolicy, members, addresses } = desired
     const { config, members: before } = this.#context
     const ownership = this.#ownership
@@ -107,13 +107,13 @@ export class SegmentLiveness {
   }
 
   /** Handles an ARP or NDP packet that claims an address. The caller must drop packets that this node's other interfaces sent. */
-  onClaim(claim: AddressClaim): void {
+  onClaim(claim: ArpNdpAddressClaim): void {
     if (claim.mac === this.#context.config.mac) return
     this.#reachability.onClaim(claim.ip)
     this.#conflicts.onClaim(claim)
   }
 
-  /** Handles the result of `SegmentEnvironment.probePort`. A timeout is not reported. */
+  /** Handles the result of `SegmentLivenessEnvironment.probePort`. A timeout is not reported. */
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     this.#detector.onPortProbe(name, result)
   }
@@ -157,9 +157,9 @@ export class SegmentLiveness {
  * A cache of the members by name, for each member array. All interfaces of a node get the same array, and share the
  * index.
  */
-const indexes = new WeakMap<SegmentConfig["members"], SegmentContext["members"]>()
+const indexes = new WeakMap<SegmentLivenessConfig["members"], SegmentLivenessContext["members"]>()
 
-function indexByName(members: SegmentConfig["members"]): SegmentContext["members"] {
+function indexByName(members: SegmentLivenessConfig["members"]): SegmentLivenessContext["members"] {
   const index = indexes.get(members) ?? new Map(members.map((member) => [member.name, member]))
   indexes.set(members, index)
   return index

@@ -1,5 +1,5 @@
 /** The number of nodes that monitor each node on a segment. */
-export const monitorsPerNode = 3
+export const heartbeatMonitorsPerNode = 3
 /**
  * The interval between heartbeat pings to a peer. A node sends three pings and three acks per interval, or 48 frames per
  * second.
@@ -9,16 +9,16 @@ export const heartbeatIntervalMs = 125
 export const heartbeatFramesPerSecond = 57
 export const heartbeatBurstFrames = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
-export const minAckTimeoutMs = 15
+export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
-export const minMissedPings = 6
+export const minMissedPingsForFailure = 6
 /**
  * The extra time before a silent peer is declared down if its speaker may only be paused. It is meant to tolerate pauses of
  * 300 ms.
  */
-export const pauseToleranceMs = 310
+export const peerPauseToleranceMs = 310
 /** The additional wait before a silent node that has never been seen on the segment counts as failed. */
-export const peerDiscoveryMs = 600
+export const peerDiscoveryGraceMs = 600
 /** If a timer fires later than this, this node assumes that its own process was paused. */
 export const maxTimerLagMs = 100
 /**
@@ -30,8 +30,8 @@ export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as co
  * The longest time for which a standby node answers for a failed speaker without gratuitous announcements. Gossip normally
  * detects the failure sooner. If not, the speaker is probably running, and will react to an announcement.
  */
-export const maxUnannouncedMs = 10_000
+export const maxSilentTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
 /** DEFEND_INTERVAL of RFC 5227 §1.1. */
-export const defendIntervalMs = 10_000
+export const addressDefendIntervalMs = 10_000

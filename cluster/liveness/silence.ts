@@ -1,8 +1,14 @@
-import type { FailureCause } from "../../protocols/heartbeat/message.ts"
-import { heartbeatIntervalMs, minMissedPings, minAckTimeoutMs, pauseToleranceMs, peerDiscoveryMs } from "./settings.ts"
+import type { NodeFailureCause } from "../../protocols/heartbeat/message.ts"
+import {
+  heartbeatIntervalMs,
+  minMissedPingsForFailure,
+  minHeartbeatAckTimeoutMs,
+  peerPauseToleranceMs,
+  peerDiscoveryGraceMs,
+} from "./settings.ts"
 
 /** This node's own observations of a peer that has stopped answering pings. */
-export interface SilenceEvidence {
+export interface PeerSilenceEvidence {
   readonly missedPings: number
   /** Time since the first unanswered ping. */
   readonly silentMs: number
@@ -18,26 +24,26 @@ export interface SilenceEvidence {
 }
 
 /** Returns the interval between repeated pings to a peer that does not answer, for a given ack timeout. */
-export const computeRetryIntervalMs = (timeoutMs: number): number =>
-  Math.min(heartbeatIntervalMs, Math.max(minAckTimeoutMs, timeoutMs / 4))
+export const computePingRetryIntervalMs = (timeoutMs: number): number =>
+  Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
-/** Returns the duration of silence after which `classifySilence` finds a failure. */
-export function computeSilenceDeadlineMs({ timeoutMs, port, wasSeen }: SilenceEvidence): number {
-  const retriesMs = 2 * timeoutMs + (minMissedPings - 2) * computeRetryIntervalMs(timeoutMs)
-  if (!wasSeen) return retriesMs + peerDiscoveryMs
-  return port === "no-answer" ? retriesMs : retriesMs + pauseToleranceMs
+/** Returns the duration of silence after which `classifyPeerSilence` finds a failure. */
+export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: PeerSilenceEvidence): number {
+  const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computePingRetryIntervalMs(timeoutMs)
+  if (!wasSeen) return retriesMs + peerDiscoveryGraceMs
+  return port === "no-answer" ? retriesMs : retriesMs + peerPauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function classifySilence(evidence: SilenceEvidence): FailureCause | undefined {
+export function classifyPeerSilence(evidence: PeerSilenceEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
-  if (port === "refused" && missedPings >= minMissedPings - 2) return "process-dead"
-  if (missedPings < minMissedPings || silentMs < computeSilenceDeadlineMs(evidence)) return undefined
+  if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
+  if (missedPings < minMissedPingsForFailure || silentMs < computePeerSilenceTimeoutMs(evidence)) return undefined
   if (!wasSeen) return "not-on-segment"
   return port === "no-answer" ? "node-gone" : "heartbeat-timeout"
 }
 
-const causes: Readonly<Record<FailureCause, string>> = {
+const causes: Readonly<Record<NodeFailureCause, string>> = {
   "process-dead": "its speaker has died",
   "node-gone": "its node is unreachable on the network",
   "heartbeat-timeout": "its speaker has stopped answering heartbeats on this network",
@@ -46,4 +52,4 @@ const causes: Readonly<Record<FailureCause, string>> = {
 }
 
 /** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */
-export const describeCause = (cause: FailureCause): string => causes[cause]
+export const describeFailureCause = (cause: NodeFailureCause): string => causes[cause]

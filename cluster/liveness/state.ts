@@ -1,8 +1,8 @@
-import type { FailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
+import type { NodeFailureCause, Heartbeat } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The gossip members and the election results for one layer 2 segment. */
-export interface SegmentConfig {
+export interface SegmentLivenessConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
@@ -10,8 +10,8 @@ export interface SegmentConfig {
    * The other speakers. Passing a different array object, even with equal content, makes the segment re-evaluate every
    * address.
    */
-  readonly members: readonly SegmentMember[]
-  readonly addresses: readonly RankedAddress[]
+  readonly members: readonly SegmentGossipMember[]
+  readonly addresses: readonly AddressElectionRank[]
   /**
    * Enables failure detection by heartbeats. If false, gossip alone decides, but hand-overs and conflict detection
    * still work.
@@ -25,7 +25,7 @@ export interface SegmentConfig {
 }
 
 /** Another speaker, as gossip knows it. */
-export interface SegmentMember {
+export interface SegmentGossipMember {
   readonly name: string
   /** The address of the member's gossip listener. */
   readonly address: Ip
@@ -37,7 +37,7 @@ export interface SegmentMember {
 }
 
 /** This node's place in the election for one address. */
-export interface RankedAddress {
+export interface AddressElectionRank {
   readonly ip: Ip
   /**
    * This node's role: `own` if it is elected, `standby` if it is a later candidate, and `handing-over` if it is no
@@ -56,24 +56,24 @@ export interface RankedAddress {
 }
 
 /** An ARP reply, an ARP announcement or a Neighbor Advertisement. Any host can send one. */
-export interface AddressClaim {
+export interface ArpNdpAddressClaim {
   readonly ip: Ip
   readonly mac: string
   readonly gratuitous: boolean
 }
 
 /**
- * The clock, network access and callbacks that a `SegmentLiveness` uses. The methods must not call the `SegmentLiveness`
+ * The clock, network access and callbacks that a `SegmentLivenessMonitor` uses. The methods must not call the `SegmentLivenessMonitor`
  * synchronously.
  */
-export interface SegmentEnvironment {
+export interface SegmentLivenessEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
   /** Counts a message that was not sent. */
   countDrop(reason: "heartbeat-queue-full"): void
-  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLiveness.onPortProbe`. */
-  probePort(member: SegmentMember): void
+  /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLivenessMonitor.onPortProbe`. */
+  probePort(member: SegmentGossipMember): void
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
@@ -126,7 +126,7 @@ export interface ElectionOverrides {
 
 /** The counters of failure detection, for the metrics. */
 export interface LivenessCounts {
-  readonly takeovers: Readonly<Partial<Record<FailureCause, number>>>
+  readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node gave up to a better candidate. */
   readonly yields: number
   /** How often another speaker has announced an address that this node holds. */
@@ -140,15 +140,15 @@ export interface LivenessCounts {
   readonly probesMissed: number
 }
 
-/** The state that the parts of a `SegmentLiveness` share. */
-export interface SegmentContext {
-  readonly host: SegmentEnvironment
+/** The state that the parts of a `SegmentLivenessMonitor` share. */
+export interface SegmentLivenessContext {
+  readonly host: SegmentLivenessEnvironment
   readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
-  config: Pick<SegmentConfig, "self" | "mac" | "liveness" | "conflictPolicy">
-  members: ReadonlyMap<string, SegmentMember>
+  config: Pick<SegmentLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
+  members: ReadonlyMap<string, SegmentGossipMember>
 }
 
-export const noLivenessCounts: LivenessCounts = {
+export const emptyLivenessCounts: LivenessCounts = {
   takeovers: {},
   yields: 0,
   contests: 0,
@@ -168,7 +168,7 @@ export type LivenessEvent =
       readonly kind: "taken-over"
       readonly ip: Ip
       readonly from: string
-      readonly cause: FailureCause
+      readonly cause: NodeFailureCause
       /** The evidence for the failure, as short statements. */
       readonly reasons: readonly string[]
     }

@@ -2,7 +2,7 @@
  * The state of dead node detection. Each speaker probes the three nodes that follow its own by name. If one does not
  * answer, it probes up to 32, to distinguish a dead node from a network partition. `actors/node-watch/` sends the probes.
  */
-export interface NodeWatchSchedule {
+export interface NodeProbeSchedule {
   /** The other nodes in name order, starting after this node. */
   readonly others: readonly string[]
   /**
@@ -19,7 +19,7 @@ export interface NodeWatchSchedule {
 }
 
 /** The plan for the next round of probes that check whether other nodes are alive. */
-export interface ProbeRound {
+export interface NodeProbeRound {
   readonly nodes: readonly string[]
   /** If true, each node is probed twice, on several ports, and through other speakers. */
   readonly isThorough: boolean
@@ -27,15 +27,15 @@ export interface ProbeRound {
 }
 
 /** The nodes that answered a round of probes, and the timing of that round. */
-export interface ProbeRoundResult {
-  readonly probeRound: ProbeRound
+export interface NodeProbeRoundResult {
+  readonly probeRound: NodeProbeRound
   readonly answered: ReadonlySet<string>
   readonly requestedAtMs: number
   readonly nowMs: number
 }
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
-export interface NodeSilence {
+export interface SilentNodesResult {
   /** Duration of the silence by node. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in the same round of probes. */
@@ -76,7 +76,7 @@ const fullRoundIntervalMs = 60_000
 const maxLatenessMs = 100
 
 /** The state before any node is known. */
-export const initialNodeWatch: NodeWatchSchedule = {
+export const initialNodeProbeSchedule: NodeProbeSchedule = {
   others: [],
   answeredMs: new Map(),
   silentSinceMs: new Map(),
@@ -88,12 +88,12 @@ export const initialNodeWatch: NodeWatchSchedule = {
  * Sets the nodes to probe. The time of the last answer is kept for all `existing` nodes, so that a node that recovers and
  * fails again before its next probe is still reported.
  */
-export function withWatchedNodes(
-  watch: NodeWatchSchedule,
+export function withNodesToProbe(
+  watch: NodeProbeSchedule,
   self: string,
   nodes: readonly string[],
   existing: ReadonlySet<string>,
-): NodeWatchSchedule {
+): NodeProbeSchedule {
   const sorted = nodes.filter((name) => name !== self).toSorted()
   const after = sorted.findIndex((name) => name > self)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
@@ -113,24 +113,24 @@ export function withWatchedNodes(
 }
 
 /** Records which nodes answer layer 2 heartbeats. If a node has just stopped answering, a round of probes starts immediately. */
-export function applyHeartbeats(
-  before: NodeWatchSchedule,
+export function applyHeartbeatStatus(
+  before: NodeProbeSchedule,
   { responsive, silent }: { readonly responsive: readonly string[]; readonly silent: readonly string[] },
   nowMs: number,
-): { readonly watch: NodeWatchSchedule; readonly next: ProbeRound } {
+): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound } {
   const watch = { ...before, responsive: new Set(responsive) }
   const hasBecomeSilent = silent.some((name) => before.responsive.has(name) && before.answeredMs.has(name))
-  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planProbeRound(watch, nowMs) }
+  return { watch, next: hasBecomeSilent ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
 }
 
-const planImmediateRound = ({ others }: NodeWatchSchedule): ProbeRound => ({
+const planImmediateRound = ({ others }: NodeProbeSchedule): NodeProbeRound => ({
   nodes: others.slice(0, maxProbed),
   isThorough: true,
   inMs: 0,
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRound {
+export function planNodeProbeRound(watch: NodeProbeSchedule, nowMs: number): NodeProbeRound {
   const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
@@ -153,10 +153,10 @@ export function planProbeRound(watch: NodeWatchSchedule, nowMs: number): ProbeRo
  * Records the results of a round of probes and plans the next round. The caller must report a returned `silence` to the
  * controller.
  */
-export function applyProbeResults(
-  before: NodeWatchSchedule,
-  { probeRound, answered, requestedAtMs, nowMs }: ProbeRoundResult,
-): { readonly watch: NodeWatchSchedule; readonly next: ProbeRound; readonly silence?: NodeSilence } {
+export function applyNodeProbeResults(
+  before: NodeProbeSchedule,
+  { probeRound, answered, requestedAtMs, nowMs }: NodeProbeRoundResult,
+): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: SilentNodesResult } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)
@@ -168,11 +168,11 @@ export function applyProbeResults(
     // The result of a routine or late round is not reliable enough to report. If a node was newly silent, start a thorough
     // round now.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
-    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planProbeRound(watch, nowMs) }
+    return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
   }
   const silentSinceMs = new Map(silent.map((node) => [node, before.silentSinceMs.get(node) ?? requestedAtMs]))
   const after = { ...watch, silentSinceMs }
-  const next = planProbeRound(after, nowMs)
+  const next = planNodeProbeRound(after, nowMs)
   if (silent.length === 0 && before.silentSinceMs.size === 0) return { watch: after, next }
   const silentForMs = new Map([...silentSinceMs].map(([node, sinceMs]) => [node, nowMs - sinceMs]))
   return { watch: after, next, silence: { silentForMs, answered: nodes.filter((node) => answered.has(node)) } }

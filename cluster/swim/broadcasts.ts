@@ -1,7 +1,7 @@
 import { memberlistLimits } from "../../protocols/memberlist/numbers.ts"
 
 /** A message that waits to be gossiped, already encoded. */
-export interface Broadcast {
+export interface GossipBroadcast {
   /** A new broadcast replaces a queued one with the same key. */
   readonly key: string
   readonly bytes: Uint8Array
@@ -18,25 +18,29 @@ const LENGTH_BYTES = 2
 /** The maximum number of broadcasts in a compound message. It has 255 parts, one of which is the main message. */
 const MAX_PARTS = memberlistLimits.compoundParts - 1
 
-export interface BroadcastBatch {
+export interface GossipBroadcastBatch {
   readonly messages: Uint8Array[]
-  readonly queue: Broadcast[]
+  readonly queue: GossipBroadcast[]
   /** Broadcasts that have been sent often enough, and have left the queue. */
-  readonly finished: Broadcast[]
+  readonly finished: GossipBroadcast[]
 }
 
 /**
  * Takes the queued broadcasts that fit into a packet, each at most once. Those that were sent least often come first, then
  * the longest, then the newest.
  */
-export function takeBroadcasts(queue: readonly Broadcast[], budgetBytes: number, limit: number): BroadcastBatch {
+export function takeBroadcastBatch(
+  queue: readonly GossipBroadcast[],
+  budgetBytes: number,
+  limit: number,
+): GossipBroadcastBatch {
   const ordered = [...queue].sort(
     (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.order - a.order,
   )
   let budget = budgetBytes
   const messages: Uint8Array[] = []
-  const kept: Broadcast[] = []
-  const finished: Broadcast[] = []
+  const kept: GossipBroadcast[] = []
+  const finished: GossipBroadcast[] = []
   for (const broadcast of ordered) {
     const cost = broadcast.bytes.length + LENGTH_BYTES
     if (cost > budget || messages.length === MAX_PARTS) {

@@ -17,7 +17,7 @@ export function computeSuspicionTimeoutRange(settings: SwimSettings, nodes: numb
 }
 
 /** Returns the confirmations needed to reach the minimum suspicion timeout, or 0 if the cluster is too small. */
-export function computeExpectedConfirmations(settings: SwimSettings, nodes: number): number {
+export function computeSuspicionConfirmations(settings: SwimSettings, nodes: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodes - 2 < wanted ? 0 : wanted
 }

@@ -1,10 +1,10 @@
-import type { StepContext } from "./step-context.ts"
+import type { SwimStepContext } from "./step-context.ts"
 
 /**
  * Adjusts this node's health score, as in memberlist's Lifeguard extension. A higher score is worse, and lengthens probe
  * timeouts.
  */
-export function adjustHealthScore(context: StepContext, delta: number): void {
+export function adjustHealthScore(context: SwimStepContext, delta: number): void {
   const maxScore = context.draft.settings.awarenessMaxMultiplier - 1
   context.draft.score = Math.min(maxScore, Math.max(0, context.draft.score + delta))
 }

@@ -1,4 +1,4 @@
-import type { IncarnationBudget, SwimNode, SwimState } from "./state.ts"
+import type { IncarnationRateLimit, SwimNode, SwimState } from "./state.ts"
 
 /**
  * An incarnation number is a node's 32-bit counter, which the node raises to refute a suspicion. A forged message with the
@@ -25,12 +25,12 @@ const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): 
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Returns how much further the node's incarnation number may rise, after it has risen to `incarnation`. */
-export function spendIncarnationBudget(
+export function chargeIncarnationRateLimit(
   known: SwimNode | undefined,
   incarnation: number,
   nowMs: number,
-): IncarnationBudget {
-  const full: IncarnationBudget = { steps: burst, atMs: nowMs }
+): IncarnationRateLimit {
+  const full: IncarnationRateLimit = { steps: burst, atMs: nowMs }
   if (!known || incarnation <= known.incarnation) return known?.incarnationBudget ?? full
   const steps = computeAvailableSteps(known, nowMs) - (incarnation - known.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }

@@ -1,6 +1,6 @@
-import type { SuspectMessage } from "../../protocols/memberlist/message.ts"
-import { getNodeEndpoint, isMember } from "./state.ts"
-import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
+import type { MemberSuspectMessage } from "../../protocols/memberlist/message.ts"
+import { getNodeEndpoint, isAliveOrSuspect } from "./state.ts"
+import { sendWithPiggybackedGossip, setTimer, type SwimStepContext } from "./step-context.ts"
 
 /**
  * A node that is cut off from the network suspects all members. In memberlist, it gossips these suspicions when it
@@ -9,7 +9,7 @@ import { sendWithGossip, setTimer, type StepContext } from "./step-context.ts"
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function recordInboundTraffic(context: StepContext): void {
+export function recordInboundGossip(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
@@ -17,12 +17,17 @@ export function recordInboundTraffic(context: StepContext): void {
   draft.queue = draft.queue.filter(({ isAccusation }) => !isAccusation)
   for (const [name, suspicion] of draft.suspicions) {
     const node = draft.nodes.get(name)
-    if (node === undefined || !isMember(node)) continue
+    if (node === undefined || !isAliveOrSuspect(node)) continue
     const afterMs = Math.max(suspicion.minMs, suspicion.dueMs - nowMs)
     draft.suspicions.set(name, { ...suspicion, startedMs: nowMs, dueMs: nowMs + afterMs })
     setTimer(context, `suspicion/${name}`, afterMs)
-    const accused: SuspectMessage = { kind: "suspect", node: name, from: draft.name, incarnation: node.incarnation }
-    sendWithGossip(context, getNodeEndpoint(node), accused)
+    const accused: MemberSuspectMessage = {
+      kind: "suspect",
+      node: name,
+      from: draft.name,
+      incarnation: node.incarnation,
+    }
+    sendWithPiggybackedGossip(context, getNodeEndpoint(node), accused)
   }
 }
 

@@ -1,30 +1,30 @@
 import {
-  type AliveMessage,
-  type DeadMessage,
-  encodeMessage,
-  type PacketMessage,
-  type PushPullNode,
-  type SuspectMessage,
+  type MemberAliveMessage,
+  type MemberDeadMessage,
+  encodeGossipUdpMessage,
+  type GossipUdpMessage,
+  type PushPullMemberEntry,
+  type MemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
 import { memberlistLimits, memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
-import { computeExpectedConfirmations, computeRemainingSuspicionMs, computeSuspicionTimeoutRange } from "./formulas.ts"
+import { computeSuspicionConfirmations, computeRemainingSuspicionMs, computeSuspicionTimeoutRange } from "./formulas.ts"
 import { adjustHealthScore } from "./health.ts"
-import { computeMaxIncarnation, maxIncarnation, spendIncarnationBudget } from "./incarnations.ts"
+import { computeMaxIncarnation, maxIncarnation, chargeIncarnationRateLimit } from "./incarnations.ts"
 import {
   formatNodeAddress,
   type GossipEndpoint,
   getNodeEndpoint,
-  isMember,
+  isAliveOrSuspect,
   swimLimits,
   type SwimNode,
 } from "./state.ts"
 import {
-  completeLeave,
+  completeGossipLeave,
   getOwnAddress,
-  rejectMessage,
+  rejectGossipMessage,
   setTimer,
-  type StepContext,
-  nodeStateCodes,
+  type SwimStepContext,
+  swimNodeStatesByCode,
 } from "./step-context.ts"
 
 /**
@@ -33,9 +33,9 @@ import {
  */
 
 /** Applies an alive message. `isBootstrap` is true if this node generated it. For `isVerified`, see `incarnations.ts`. */
-export function onAlive(
-  context: StepContext,
-  message: AliveMessage,
+export function onAliveMessage(
+  context: SwimStepContext,
+  message: MemberAliveMessage,
   { isBootstrap = false, isVerified = false } = {},
 ): void {
   const { draft } = context
@@ -45,16 +45,17 @@ export function onAlive(
   const { addr, vsn = new Uint8Array() } = message
   // Reject a protocol version list (`vsn`) of the wrong length, so that it is never gossiped. A short list crashes memberlist
   // 0.5.1, and an empty list breaks its later state exchanges.
-  if (vsn.length !== memberlistVersionBytes.length) return rejectMessage(context, "bad-versions", message.node)
-  if (addr === undefined || formatNodeAddress(addr) === "") return rejectMessage(context, "bad-address", message.node)
+  if (vsn.length !== memberlistVersionBytes.length) return rejectGossipMessage(context, "bad-versions", message.node)
+  if (addr === undefined || formatNodeAddress(addr) === "")
+    return rejectGossipMessage(context, "bad-address", message.node)
   if ((message.meta?.length ?? 0) > memberlistLimits.metaBytes)
-    return rejectMessage(context, "meta-too-long", message.node)
+    return rejectGossipMessage(context, "meta-too-long", message.node)
   const [pmin = 0, pmax = 0] = vsn
-  if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectMessage(context, "bad-versions", message.node)
+  if (pmin === 0 || pmax === 0 || pmin > pmax) return rejectGossipMessage(context, "bad-versions", message.node)
 
   if (!isBootstrap && !isPlausible(context, message, isVerified)) return
   const known = draft.nodes.get(message.node) ?? admit(context, message, addr, port, vsn)
-  if (!known) return rejectMessage(context, "table-full", message.node)
+  if (!known) return rejectGossipMessage(context, "table-full", message.node)
   const hasMoved = !areOptionalBytesEqual(known.addr, addr) || known.port !== port
   // Only a node that has left may change its address. Otherwise another node is using the same name.
   if (hasMoved && known.state !== "left") {
@@ -80,7 +81,7 @@ export function onAlive(
   else if (!areOptionalBytesEqual(known.meta, meta)) emitMemberEvent(context, "update", node)
 }
 
-export function onSuspect(context: StepContext, message: SuspectMessage, isVerified = false): void {
+export function onSuspectMessage(context: SwimStepContext, message: MemberSuspectMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
@@ -96,12 +97,12 @@ export function onSuspect(context: StepContext, message: SuspectMessage, isVerif
 }
 
 /** Applies a dead message. One sent by the node itself means that it has left. */
-export function onDead(context: StepContext, message: DeadMessage, isVerified = false): void {
+export function onDeadMessage(context: SwimStepContext, message: MemberDeadMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
   if (!known || message.incarnation < known.incarnation || !isPlausible(context, message, isVerified)) return
   dropSuspicion(context, message.node)
-  if (!isMember(known)) return
+  if (!isAliveOrSuspect(known)) return
   const isSelf = message.node === draft.name
   if (isSelf && draft.leaving === "no") return refute(context, known, message.incarnation)
   broadcast(context, message.node, message, isSelf)
@@ -112,15 +113,15 @@ export function onDead(context: StepContext, message: DeadMessage, isVerified = 
 }
 
 function isPlausible(
-  context: StepContext,
-  message: AliveMessage | SuspectMessage | DeadMessage,
+  context: SwimStepContext,
+  message: MemberAliveMessage | MemberSuspectMessage | MemberDeadMessage,
   isVerified: boolean,
 ): boolean {
   const { draft, nowMs } = context
   const { node, incarnation } = message
   // Limit the length of node names. A compressed packet could otherwise inject a megabyte-long name that all members store.
   if (Math.max(node.length, "from" in message ? message.from.length : 0) > memberlistLimits.nameLength) {
-    rejectMessage(context, "name-too-long", node)
+    rejectGossipMessage(context, "name-too-long", node)
     return false
   }
   if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
@@ -133,32 +134,36 @@ function isPlausible(
  * Merges the state from a push/pull. A node reported dead is only suspected, so that it can refute. `remote` is set if
  * this node initiated the exchange.
  */
-export function mergeRemoteState(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): void {
+export function mergeRemoteMemberList(
+  context: SwimStepContext,
+  nodes: readonly PushPullMemberEntry[],
+  remote?: GossipEndpoint,
+): void {
   const { name: self, peers } = context.draft
   const isRemote = ({ address, port }: GossipEndpoint): boolean => address === remote?.address && port === remote.port
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     const isVerified =
       name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
-    switch (nodeStateCodes[state]) {
+    switch (swimNodeStatesByCode[state]) {
       case "alive":
-        onAlive(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
+        onAliveMessage(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
         break
       case "left":
-        onDead(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
+        onDeadMessage(context, { kind: "dead", node: name, from: name, incarnation }, isVerified)
         break
       case "suspect":
       case "dead":
-        onSuspect(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
+        onSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
-        rejectMessage(context, "unexpected-message", `unknown state ${state} for node ${name}`)
+        rejectGossipMessage(context, "unexpected-message", `unknown state ${state} for node ${name}`)
     }
   }
 }
 
 /** Refutes a message about this node, such as a suspicion, by broadcasting an alive message with a higher incarnation number. */
-function refute(context: StepContext, self: SwimNode, accusation: number): void {
+function refute(context: SwimStepContext, self: SwimNode, accusation: number): void {
   const { draft } = context
   const next = Math.max(draft.incarnation, accusation) + 1
   if (next > maxIncarnation) return leaveTemporarily(context)
@@ -172,14 +177,14 @@ function refute(context: StepContext, self: SwimNode, accusation: number): void 
 }
 
 /** Broadcasts an alive message for this node with the next incarnation. */
-export function broadcastAlive(context: StepContext): void {
+export function broadcastAlive(context: SwimStepContext): void {
   const { draft } = context
   const { port } = draft.advertise
   if (draft.incarnation >= maxIncarnation) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
   const addr = getOwnAddress(context)
   const { meta } = draft
-  onAlive(
+  onAliveMessage(
     context,
     { kind: "alive", node: draft.name, addr, port, meta, vsn: memberlistVersionBytes, incarnation },
     { isBootstrap: true },
@@ -190,23 +195,23 @@ export function broadcastAlive(context: StepContext): void {
  * Leaves the gossip cluster because the incarnation number has reached its maximum. Rejoins with incarnation 1 after the
  * other members have forgotten this node.
  */
-function leaveTemporarily(context: StepContext): void {
+function leaveTemporarily(context: SwimStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
   // Stay away for a full round of probes too, because members remove dead nodes only at the end of a round.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
-  rejectMessage(
+  rejectGossipMessage(
     context,
     "incarnations-used-up",
     `this node leaves the gossip cluster for ${Math.round(awayMs / 1000)} s`,
   )
   draft.leaving = "away"
-  onDead(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
+  onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
   setTimer(context, "return", awayMs)
 }
 
-export function rejoin(context: StepContext): void {
+export function rejoinGossipCluster(context: SwimStepContext): void {
   const { draft } = context
   if (draft.leaving !== "away") return
   draft.leaving = "no"
@@ -218,8 +223,8 @@ export function rejoin(context: StepContext): void {
 
 /** Adds a node at a random position in the probe order. It counts as dead until its alive message is applied. */
 function admit(
-  context: StepContext,
-  { node: name, meta }: AliveMessage,
+  context: SwimStepContext,
+  { node: name, meta }: MemberAliveMessage,
   addr: Uint8Array,
   port: number,
   vsn: Uint8Array,
@@ -238,11 +243,11 @@ function admit(
   return storeNode(context, node)
 }
 
-function storeNode(context: StepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
+function storeNode(context: SwimStepContext, update: Omit<SwimNode, "incarnationBudget">): SwimNode {
   const before = context.draft.nodes.get(update.name)
   const node: SwimNode = {
     ...update,
-    incarnationBudget: spendIncarnationBudget(before, update.incarnation, context.nowMs),
+    incarnationBudget: chargeIncarnationRateLimit(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -255,23 +260,30 @@ function storeNode(context: StepContext, update: Omit<SwimNode, "incarnationBudg
   return node
 }
 
-function emitMemberEvent(context: StepContext, event: "join" | "leave" | "update", node: SwimNode): void {
+function emitMemberEvent(context: SwimStepContext, event: "join" | "leave" | "update", node: SwimNode): void {
   context.effects.push({ kind: "member-event", event, node })
 }
 
-function broadcast(context: StepContext, key: string, message: PacketMessage, isLeave = false): void {
+function broadcast(context: SwimStepContext, key: string, message: GossipUdpMessage, isLeave = false): void {
   const { draft } = context
   const at = draft.queue.findIndex((waiting) => waiting.key === key)
   const [replaced] = at < 0 ? [] : draft.queue.splice(at, 1)
   const isAccusation = message.kind === "suspect" || (message.kind === "dead" && message.from !== message.node)
-  draft.queue.push({ key, bytes: encodeMessage(message), transmits: 0, order: ++draft.queued, isLeave, isAccusation })
-  if (replaced?.isLeave) completeLeave(context, true)
+  draft.queue.push({
+    key,
+    bytes: encodeGossipUdpMessage(message),
+    transmits: 0,
+    order: ++draft.queued,
+    isLeave,
+    isAccusation,
+  })
+  if (replaced?.isLeave) completeGossipLeave(context, true)
 }
 
-function beginSuspicion(context: StepContext, message: SuspectMessage): void {
+function beginSuspicion(context: SwimStepContext, message: MemberSuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
   const span = computeSuspicionTimeoutRange(settings, nodes.size)
-  const k = computeExpectedConfirmations(settings, nodes.size)
+  const k = computeSuspicionConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }
@@ -282,7 +294,7 @@ function beginSuspicion(context: StepContext, message: SuspectMessage): void {
 /**
  * Records a confirmation of a suspicion. Returns false if it has no effect, for example from a member that already confirmed it.
  */
-function confirm(context: StepContext, message: SuspectMessage): boolean {
+function confirm(context: SwimStepContext, message: MemberSuspectMessage): boolean {
   const { suspicions } = context.draft
   const suspicion = suspicions.get(message.node)
   if (!suspicion) return false
@@ -296,12 +308,12 @@ function confirm(context: StepContext, message: SuspectMessage): boolean {
   return true
 }
 
-function dropSuspicion(context: StepContext, name: string): void {
+function dropSuspicion(context: SwimStepContext, name: string): void {
   if (context.draft.suspicions.delete(name)) context.effects.push({ kind: "cancel-timer", timer: `suspicion/${name}` })
 }
 
 /** Declares a node dead if it has not refuted the suspicion in time. */
-export function onSuspicionTimeout(context: StepContext, name: string): void {
+export function onSuspicionTimeout(context: SwimStepContext, name: string): void {
   const { draft, nowMs } = context
   const suspicion = draft.suspicions.get(name)
   const node = draft.nodes.get(name)
@@ -311,11 +323,11 @@ export function onSuspicionTimeout(context: StepContext, name: string): void {
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
     return setTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }
-  onDead(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
+  onDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }
 
 /** Removes nodes that have been dead or gone for a long time. */
-export function reapDeadNodes(context: StepContext): void {
+export function reapDeadNodes(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { gossipToTheDeadMs } = draft.settings
   for (const { name, state, changedMs } of draft.nodes.values()) {

@@ -1,37 +1,37 @@
 import {
-  type Ack,
-  encodeMessage,
-  type IndirectPing,
-  type Nack,
-  type Ping,
-  type SuspectMessage,
+  type GossipAck,
+  encodeGossipUdpMessage,
+  type GossipIndirectPing,
+  type GossipNack,
+  type GossipPing,
+  type MemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
+import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
 import { adjustHealthScore } from "./health.ts"
-import { reapDeadNodes, onSuspect } from "./membership.ts"
-import { onVerifyAck } from "./verify.ts"
+import { reapDeadNodes, onSuspectMessage } from "./membership.ts"
+import { onMemberCheckAck } from "./verify.ts"
 import {
   formatNodeAddress,
   type GossipEndpoint,
   getNodeEndpoint,
-  isMember,
+  isAliveOrSuspect,
   swimLimits,
   type SwimNode,
 } from "./state.ts"
 import {
   takeNextSeqNo,
-  openStream,
+  openGossipStream,
   pickRandom,
-  rejectMessage,
-  sendWithGossip,
+  rejectGossipMessage,
+  sendWithPiggybackedGossip,
   setTimer,
   shuffle,
   getPingSource,
-  type StepContext,
+  type SwimStepContext,
 } from "./step-context.ts"
 
 /** Starts the next probe. Ticks stay aligned to the interval, regardless of how long a probe takes. */
-export function onProbeTick(context: StepContext): void {
+export function onProbeTick(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
@@ -42,7 +42,7 @@ export function onProbeTick(context: StepContext): void {
 }
 
 /** Probes the next node. At the end of a round, removes long-dead nodes and shuffles the probe order. */
-function probeNext(context: StepContext): void {
+function probeNext(context: SwimStepContext): void {
   const { draft } = context
   let considered = 0
   while (considered < draft.ring.length) {
@@ -57,11 +57,11 @@ function probeNext(context: StepContext): void {
     draft.ringIndex++
     considered++
     const node = draft.nodes.get(name)
-    if (node && name !== draft.name && isMember(node)) return probe(context, node)
+    if (node && name !== draft.name && isAliveOrSuspect(node)) return probe(context, node)
   }
 }
 
-function probe(context: StepContext, target: SwimNode): void {
+function probe(context: SwimStepContext, target: SwimNode): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
   const seqNo = takeNextSeqNo(context)
@@ -69,19 +69,19 @@ function probe(context: StepContext, target: SwimNode): void {
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
   draft.probe = { target: name, incarnation, seqNo, deadlineMs: nowMs + durationMs, ...counts }
-  const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
   if (target.state === "suspect") {
     // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
-    const accusation: SuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
-    const payload = encodeCompound([encodeMessage(ping), encodeMessage(accusation)])
+    const accusation: MemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
+    const payload = encodeCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
     context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, hasChecksum: supportsChecksum(target) })
-  } else sendWithGossip(context, getNodeEndpoint(target), ping)
+  } else sendWithPiggybackedGossip(context, getNodeEndpoint(target), ping)
   setTimer(context, "probe-timeout", probeTimeoutMs)
   setTimer(context, "probe-deadline", durationMs)
 }
 
 /** Sends indirect pings and a TCP ping after the direct ping has timed out. */
-export function onProbeTimeout(context: StepContext): void {
+export function onDirectPingTimeout(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   const target = probe && draft.nodes.get(probe.target)
@@ -95,7 +95,7 @@ export function onProbeTimeout(context: StepContext): void {
     const nack = getMaxProtocolVersion(relay) >= 4
     if (nack) nacksExpected++
     const { addr, port, name } = target
-    sendWithGossip(context, getNodeEndpoint(relay), {
+    sendWithPiggybackedGossip(context, getNodeEndpoint(relay), {
       kind: "indirect-ping",
       seqNo,
       target: addr,
@@ -107,12 +107,12 @@ export function onProbeTimeout(context: StepContext): void {
   }
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
-    const ping: Ping = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
-    openStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
+    const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
+    openGossipStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function onProbeDeadline(context: StepContext): void {
+export function onProbeDeadline(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -123,13 +123,13 @@ export function onProbeDeadline(context: StepContext): void {
   }
   // The timer fired late, so this process was paused. Do not suspect the target.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
-  onSuspect(context, { kind: "suspect", node: target, incarnation, from: draft.name })
+  onSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
   // If the members that were asked to relay the ping sent no nack, this node's own network may be at fault. Worsen its health
   // score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
-function endProbe(context: StepContext, scoreChange: number): void {
+function endProbe(context: SwimStepContext, scoreChange: number): void {
   const { draft } = context
   adjustHealthScore(context, scoreChange)
   draft.probe = undefined
@@ -140,44 +140,56 @@ function endProbe(context: StepContext, scoreChange: number): void {
 }
 
 /** Handles an ack. It is matched by sequence number only. */
-export function onAck(context: StepContext, { seqNo }: Ack): void {
+export function onAck(context: SwimStepContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
-  if (onVerifyAck(context, seqNo)) return
+  if (onMemberCheckAck(context, seqNo)) return
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   draft.relays.delete(seqNo)
   context.effects.push({ kind: "cancel-timer", timer: `relay/${seqNo}` })
-  sendWithGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
+  sendWithPiggybackedGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function onNack(context: StepContext, { seqNo }: Nack): void {
+export function onNack(context: SwimStepContext, { seqNo }: GossipNack): void {
   const { probe } = context.draft
   if (probe?.seqNo === seqNo)
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
 }
 
-export function onTcpPingResult(context: StepContext, seqNo: number, hasAck: boolean): void {
+export function onTcpPingResult(context: SwimStepContext, seqNo: number, hasAck: boolean): void {
   const { probe } = context.draft
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onPing(context: StepContext, ping: Ping, from: GossipEndpoint): void {
+export function onPing(context: SwimStepContext, ping: GossipPing, from: GossipEndpoint): void {
   if (!isAddressedToSelf(context, ping))
-    return rejectMessage(context, "not-for-me", `received a ping for another node (${ping.node}) from ${from.address}`)
-  sendWithGossip(context, getReplyEndpoint(ping, from), { kind: "ack", seqNo: ping.seqNo, payload: undefined })
+    return rejectGossipMessage(
+      context,
+      "not-for-me",
+      `received a ping for another node (${ping.node}) from ${from.address}`,
+    )
+  sendWithPiggybackedGossip(context, getReplyEndpoint(ping, from), {
+    kind: "ack",
+    seqNo: ping.seqNo,
+    payload: undefined,
+  })
 }
 
-export const isAddressedToSelf = (context: StepContext, ping: Ping): boolean =>
+export const isAddressedToSelf = (context: SwimStepContext, ping: GossipPing): boolean =>
   ping.node === "" || ping.node === context.draft.name
 
 /** Pings a node on behalf of another member. */
-export function onIndirectPing(context: StepContext, request: IndirectPing, from: GossipEndpoint): void {
+export function onIndirectPing(context: SwimStepContext, request: GossipIndirectPing, from: GossipEndpoint): void {
   const { draft, nowMs } = context
   const address = formatNodeAddress(request.target ?? new Uint8Array())
   if (address === "")
-    return rejectMessage(context, "bad-address", `invalid target address in an indirect ping from ${from.address}`)
-  if (draft.relays.size >= swimLimits.relays) return rejectMessage(context, "relays-full", from.address)
+    return rejectGossipMessage(
+      context,
+      "bad-address",
+      `invalid target address in an indirect ping from ${from.address}`,
+    )
+  if (draft.relays.size >= swimLimits.relays) return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
   const seqNo = takeNextSeqNo(context)
   const { nack, node } = request
@@ -189,24 +201,27 @@ export function onIndirectPing(context: StepContext, request: IndirectPing, from
     deadlineMs: nowMs + probeTimeoutMs,
   })
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
-  sendWithGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
+  sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
   // Send the nack (the report that the target has not answered) before the timeout, so that it reaches the requester in time.
   setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
-export function onRelayTimer(context: StepContext, seqNo: number): void {
+export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): void {
   const { draft, nowMs } = context
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.needsNack) return void draft.relays.delete(seqNo)
   // The target has not replied yet. A later ack is still forwarded.
-  sendWithGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
+  sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
   setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** Returns the source address in the ping or, if it has none, that of the datagram. */
-function getReplyEndpoint({ sourceAddr, sourcePort }: Ping | IndirectPing, from: GossipEndpoint): GossipEndpoint {
+function getReplyEndpoint(
+  { sourceAddr, sourcePort }: GossipPing | GossipIndirectPing,
+  from: GossipEndpoint,
+): GossipEndpoint {
   const address = formatNodeAddress(sourceAddr ?? new Uint8Array())
   return address === "" || sourcePort === 0 ? from : { address, port: sourcePort }
 }

@@ -1,10 +1,10 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type Ip, ipFromBytes } from "../../protocols/ip.ts"
-import type { PacketMessage, StreamMessage } from "../../protocols/memberlist/message.ts"
-import { maxRingSize } from "../../protocols/memberlist/numbers.ts"
-import type { Member } from "../messages.ts"
+import type { GossipUdpMessage, GossipTcpMessage } from "../../protocols/memberlist/message.ts"
+import { maxGossipMembers } from "../../protocols/memberlist/numbers.ts"
+import type { GossipMember } from "../messages.ts"
 import { decodeNodeMeta } from "../node-meta.ts"
-import type { Broadcast } from "./broadcasts.ts"
+import type { GossipBroadcast } from "./broadcasts.ts"
 import type { SwimSettings } from "./settings.ts"
 
 export interface GossipEndpoint {
@@ -13,7 +13,7 @@ export interface GossipEndpoint {
 }
 
 /** A gossip endpoint whose address is known to be a valid IP address. */
-export interface IpEndpoint extends GossipEndpoint {
+export interface GossipIpEndpoint extends GossipEndpoint {
   readonly address: Ip
 }
 
@@ -31,8 +31,8 @@ export interface SwimNode {
   readonly meta: Uint8Array | undefined
   readonly vsn: Uint8Array
   readonly incarnation: number
-  readonly incarnationBudget: IncarnationBudget
-  readonly state: Member["state"]
+  readonly incarnationBudget: IncarnationRateLimit
+  readonly state: GossipMember["state"]
   readonly changedMs: number
 }
 
@@ -52,7 +52,7 @@ export interface SwimSuspicion {
   readonly changedMs: number
 }
 
-export interface PendingProbe {
+export interface PendingSwimProbe {
   readonly target: string
   readonly incarnation: number
   readonly seqNo: number
@@ -63,7 +63,7 @@ export interface PendingProbe {
 }
 
 /** An indirect ping that this node sends for another member. */
-export interface PingRelay {
+export interface RelayedIndirectPing {
   readonly requester: GossipEndpoint
   readonly requesterSeqNo: number
   readonly needsNack: boolean
@@ -71,12 +71,12 @@ export interface PingRelay {
 }
 
 /** The purpose of an outbound stream. */
-export type StreamPurpose =
+export type GossipStreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
   | { readonly kind: "sync"; readonly peer: GossipEndpoint }
   | { readonly kind: "join"; readonly peer: GossipEndpoint }
 
-export interface JoinRound {
+export interface GossipJoinRound {
   readonly waiting: readonly GossipEndpoint[]
   readonly active: number
   readonly expected: number
@@ -86,7 +86,7 @@ export interface JoinRound {
 
 export interface SwimConfig {
   readonly name: string
-  readonly advertise: IpEndpoint
+  readonly advertise: GossipIpEndpoint
   readonly settings: SwimSettings
   /** The number of bytes that encryption and the memberlist label add to each packet. */
   readonly overheadBytes: number
@@ -108,35 +108,35 @@ export interface SwimState extends SwimConfig {
   readonly suspicions: ReadonlyMap<string, SwimSuspicion>
   /** When the last message was received. */
   readonly lastReceivedMs: number
-  readonly queue: readonly Broadcast[]
+  readonly queue: readonly GossipBroadcast[]
   readonly queued: number
   /** When queued broadcasts are sent next. */
   readonly nextGossipMs: number
   /** True while the gossip timer runs. It stops while the broadcast queue is empty. */
   readonly isGossiping: boolean
-  readonly probe: PendingProbe | undefined
+  readonly probe: PendingSwimProbe | undefined
   readonly nextProbeMs: number
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
-  readonly relays: ReadonlyMap<number, PingRelay>
+  readonly relays: ReadonlyMap<number, RelayedIndirectPing>
   /** The IDs of pending `verify` requests, which check whether a node responds, by the sequence number of their ping. */
   readonly verifications: ReadonlyMap<number, string>
-  readonly exchanges: ReadonlyMap<string, StreamPurpose>
+  readonly exchanges: ReadonlyMap<string, GossipStreamPurpose>
   /** The earliest time at which this node may start another state exchange with a node that was considered dead. */
   readonly nextCatchUpMs: number
   readonly opened: number
   readonly peers: readonly GossipEndpoint[]
-  readonly round: JoinRound | undefined
+  readonly round: GossipJoinRound | undefined
   readonly failedRounds: number
 }
 
 export type SwimEvent =
   | { readonly kind: "start" }
-  | { readonly kind: "packet"; readonly messages: readonly PacketMessage[]; readonly from: GossipEndpoint }
+  | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
   /** A request on an inbound stream. */
-  | { readonly kind: "request"; readonly exchange: string; readonly message: StreamMessage }
+  | { readonly kind: "request"; readonly exchange: string; readonly message: GossipTcpMessage }
   /** The reply on a TCP connection that this node opened with an `open` effect. */
-  | { readonly kind: "reply"; readonly exchange: string; readonly message: StreamMessage }
+  | { readonly kind: "reply"; readonly exchange: string; readonly message: GossipTcpMessage }
   | { readonly kind: "no-reply"; readonly exchange: string; readonly reason: string }
   | { readonly kind: "timer"; readonly timer: string }
   | { readonly kind: "peers"; readonly peers: readonly GossipEndpoint[] }
@@ -150,13 +150,13 @@ export type SwimEvent =
       readonly id: string
       readonly node: string
       /** The address to ping if the node is no longer in the gossip member list. */
-      readonly at?: IpEndpoint
+      readonly at?: GossipIpEndpoint
       readonly timeoutMs: number
     }
   | { readonly kind: "leave" }
 
 /** Why a message was refused. */
-export type GossipRejection =
+export type GossipRejectionReason =
   | "bad-versions"
   | "bad-address"
   | "meta-too-long"
@@ -177,10 +177,10 @@ export type SwimEffect =
       readonly kind: "open"
       readonly exchange: string
       readonly to: GossipEndpoint
-      readonly message: StreamMessage
+      readonly message: GossipTcpMessage
       readonly timeoutMs: number
     }
-  | { readonly kind: "answer"; readonly exchange: string; readonly message: StreamMessage }
+  | { readonly kind: "answer"; readonly exchange: string; readonly message: GossipTcpMessage }
   | { readonly kind: "close"; readonly exchange: string }
   /** Sets a timer, and replaces one of the same name. */
   | { readonly kind: "set-timer"; readonly timer: string; readonly afterMs: number }
@@ -195,7 +195,12 @@ export type SwimEffect =
       readonly joined: number
       readonly errors: readonly string[]
     }
-  | { readonly kind: "refused"; readonly reason: GossipRejection; readonly detail: string; readonly node?: string }
+  | {
+      readonly kind: "refused"
+      readonly reason: GossipRejectionReason
+      readonly detail: string
+      readonly node?: string
+    }
   /** The node answered a probe over TCP, but not over UDP. */
   | { readonly kind: "late-success"; readonly node: string }
   | { readonly kind: "verified"; readonly id: string; readonly outcome: "alive" | "silent" | "unknown" }
@@ -203,7 +208,7 @@ export type SwimEffect =
   | { readonly kind: "left"; readonly isComplete: boolean }
 
 export const swimLimits = {
-  nodes: maxRingSize,
+  nodes: maxGossipMembers,
   /**
    * The member list holds at most twice the number of configured peers plus this many nodes. Without encryption, anyone can
    * add nodes.
@@ -247,10 +252,16 @@ export function initialSwimState(config: SwimConfig): SwimState {
 }
 
 /** Returns the members sorted by name. */
-export function listMembers({ nodes }: SwimState): Member[] {
+export function listMembers({ nodes }: SwimState): GossipMember[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>
-      omitUndefined<Member>({ name, address: formatNodeAddress(addr), port, state, nodeMeta: decodeNodeMeta(meta) }),
+      omitUndefined<GossipMember>({
+        name,
+        address: formatNodeAddress(addr),
+        port,
+        state,
+        nodeMeta: decodeNodeMeta(meta),
+      }),
     )
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
@@ -261,10 +272,10 @@ export const getNodeEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEn
   port: node.port,
 })
 /** Returns true if the node is alive or suspect. */
-export const isMember = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
+export const isAliveOrSuspect = (node: SwimNode): boolean => node.state === "alive" || node.state === "suspect"
 
 /** A token bucket that limits how fast a node's incarnation may rise. */
-export interface IncarnationBudget {
+export interface IncarnationRateLimit {
   readonly steps: number
   readonly atMs: number
 }

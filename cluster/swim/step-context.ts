@@ -1,22 +1,22 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import {
-  encodeMessage,
-  type PacketMessage,
-  type Ping,
-  type PushPullNode,
-  type StreamMessage,
+  encodeGossipUdpMessage,
+  type GossipUdpMessage,
+  type GossipPing,
+  type PushPullMemberEntry,
+  type GossipTcpMessage,
 } from "../../protocols/memberlist/message.ts"
-import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
-import { type Broadcast, takeBroadcasts } from "./broadcasts.ts"
+import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
+import { type GossipBroadcast, takeBroadcastBatch } from "./broadcasts.ts"
 import { computeRetransmitLimit } from "./formulas.ts"
 import type {
   SwimEffect,
   GossipEndpoint,
   SwimNode,
-  StreamPurpose,
+  GossipStreamPurpose,
   RandomSource,
-  GossipRejection,
-  PingRelay,
+  GossipRejectionReason,
+  RelayedIndirectPing,
   SwimState,
   SwimSuspicion,
 } from "./state.ts"
@@ -29,24 +29,24 @@ type Draft = Omit<
   nodes: Map<string, SwimNode>
   ring: string[]
   suspicions: Map<string, SwimSuspicion>
-  queue: Broadcast[]
-  relays: Map<number, PingRelay>
+  queue: GossipBroadcast[]
+  relays: Map<number, RelayedIndirectPing>
   verifications: Map<number, string>
-  exchanges: Map<string, StreamPurpose>
+  exchanges: Map<string, GossipStreamPurpose>
 }
 
 /**
  * The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects collected so
  * far.
  */
-export interface StepContext {
+export interface SwimStepContext {
   readonly draft: Draft
   readonly effects: SwimEffect[]
   readonly nowMs: number
   readonly random: RandomSource
 }
 
-export function createStepContext(state: SwimState, nowMs: number, random: RandomSource): StepContext {
+export function createSwimStepContext(state: SwimState, nowMs: number, random: RandomSource): SwimStepContext {
   const draft: Draft = {
     ...state,
     nodes: new Map(state.nodes),
@@ -60,35 +60,35 @@ export function createStepContext(state: SwimState, nowMs: number, random: Rando
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnAddress(context: StepContext): Uint8Array {
+export function getOwnAddress(context: SwimStepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
-export function getPingSource(context: StepContext): Pick<Ping, "sourceAddr" | "sourcePort" | "sourceNode"> {
+export function getPingSource(context: SwimStepContext): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
   return { sourceAddr: getOwnAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function takeNextSeqNo(context: StepContext): number {
+export function takeNextSeqNo(context: SwimStepContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
 
-export function setTimer(context: StepContext, timer: string, afterMs: number): void {
+export function setTimer(context: SwimStepContext, timer: string, afterMs: number): void {
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
-export function rejectMessage(context: StepContext, reason: GossipRejection, detail: string): void {
+export function rejectGossipMessage(context: SwimStepContext, reason: GossipRejectionReason, detail: string): void {
   context.effects.push({ kind: "refused", reason, detail })
 }
 
 /** Opens a stream. The result arrives as a `reply` or `no-reply` event. */
-export function openStream(
-  context: StepContext,
-  purpose: StreamPurpose,
+export function openGossipStream(
+  context: SwimStepContext,
+  purpose: GossipStreamPurpose,
   to: GossipEndpoint,
-  message: StreamMessage,
+  message: GossipTcpMessage,
   timeoutMs: number,
 ): void {
   const exchange = `out/${++context.draft.opened}`
@@ -97,27 +97,31 @@ export function openStream(
 }
 
 /** Sends a message with as many piggybacked broadcasts as fit. */
-export function sendWithGossip(context: StepContext, to: GossipEndpoint, message: PacketMessage): void {
-  const first = encodeMessage(message)
+export function sendWithPiggybackedGossip(
+  context: SwimStepContext,
+  to: GossipEndpoint,
+  message: GossipUdpMessage,
+): void {
+  const first = encodeGossipUdpMessage(message)
   const parts = [first, ...takePendingBroadcasts(context, first.length)]
-  context.effects.push({ kind: "send", to, payload: encodeCompound(parts), hasChecksum: false })
+  context.effects.push({ kind: "send", to, payload: encodeCompoundMessage(parts), hasChecksum: false })
 }
 
 /** Takes as many queued broadcasts as fit into a UDP packet that already holds `usedBytes`. */
-export function takePendingBroadcasts(context: StepContext, usedBytes: number): Uint8Array[] {
+export function takePendingBroadcasts(context: SwimStepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
-  const taken = takeBroadcasts(
+  const taken = takeBroadcastBatch(
     draft.queue,
     budget,
     computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
   )
   draft.queue = taken.queue
-  if (taken.finished.some(({ isLeave }) => isLeave)) completeLeave(context, true)
+  if (taken.finished.some(({ isLeave }) => isLeave)) completeGossipLeave(context, true)
   return taken.messages
 }
 
-export function completeLeave(context: StepContext, isComplete: boolean): void {
+export function completeGossipLeave(context: SwimStepContext, isComplete: boolean): void {
   if (context.draft.leaving !== "in-progress") return
   context.draft.leaving = "done"
   context.effects.push({ kind: "cancel-timer", timer: "leave" }, { kind: "left", isComplete })
@@ -138,17 +142,17 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
   }
 }
 
-export const nodeStateCodes = ["alive", "suspect", "dead", "left"] as const
-export const listPushPullNodes = (context: StepContext): PushPullNode[] =>
+export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as const
+export const listPushPullNodes = (context: SwimStepContext): PushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
 /** Caches the push/pull entry of each node, so that an unchanged member list can be recognized by object identity. */
-const entries = new WeakMap<SwimNode, PushPullNode>()
-function toPushPullNode(node: SwimNode): PushPullNode {
+const entries = new WeakMap<SwimNode, PushPullMemberEntry>()
+function toPushPullNode(node: SwimNode): PushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node
   const known = entries.get(node)
   if (known !== undefined) return known
-  const entry = { name, addr, port, meta, incarnation, state: nodeStateCodes.indexOf(state), vsn }
+  const entry = { name, addr, port, meta, incarnation, state: swimNodeStatesByCode.indexOf(state), vsn }
   entries.set(node, entry)
   return entry
 }

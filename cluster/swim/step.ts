@@ -1,13 +1,13 @@
-import type { PacketMessage } from "../../protocols/memberlist/message.ts"
-import { encodeCompound } from "../../protocols/memberlist/wrapping.ts"
-import { recordInboundTraffic } from "./isolation.ts"
+import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
+import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
+import { recordInboundGossip } from "./isolation.ts"
 import {
-  onAlive,
-  rejoin,
-  onDead,
+  onAliveMessage,
+  rejoinGossipCluster,
+  onDeadMessage,
   broadcastAlive,
   areOptionalBytesEqual,
-  onSuspect,
+  onSuspectMessage,
   onSuspicionTimeout,
 } from "./membership.ts"
 import {
@@ -17,8 +17,8 @@ import {
   onPing,
   onProbeDeadline,
   onProbeTick,
-  onProbeTimeout,
-  onRelayTimer,
+  onDirectPingTimeout,
+  onIndirectPingTimer,
   supportsChecksum,
 } from "./probe.ts"
 import {
@@ -26,27 +26,27 @@ import {
   type GossipEndpoint,
   getNodeEndpoint,
   type SwimEvent,
-  isMember,
+  isAliveOrSuspect,
   type RandomSource,
   type SwimState,
 } from "./state.ts"
 import {
-  requestCatchUpSync,
-  runJoinRound,
-  onStreamReply,
-  onStreamRequest,
-  setPeers,
-  onSyncTick,
-  syncWith,
+  requestCatchUpPushPull,
+  joinMissingPeers,
+  onGossipStreamReply,
+  onGossipStreamRequest,
+  setExpectedGossipPeers,
+  onPushPullTick,
+  startPushPullWith,
 } from "./sync.ts"
-import { onVerifyTimeout, verifyMember, onVerifyTimer } from "./verify.ts"
+import { onMemberCheckTimeout, startMemberCheck, startMemberCheckGracePeriod } from "./verify.ts"
 import {
-  createStepContext,
+  createSwimStepContext,
   takePendingBroadcasts,
-  completeLeave,
+  completeGossipLeave,
   pickRandom,
   setTimer,
-  type StepContext,
+  type SwimStepContext,
 } from "./step-context.ts"
 
 /** Timeout for sending the leave message, as in MetalLB. */
@@ -59,41 +59,41 @@ export function step(
   nowMs: number,
   random: RandomSource,
 ): [SwimState, readonly SwimEffect[]] {
-  const context = createStepContext(state, nowMs, random)
+  const context = createSwimStepContext(state, nowMs, random)
   switch (event.kind) {
     case "start":
       start(context)
       break
     case "packet":
-      recordInboundTraffic(context)
+      recordInboundGossip(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      recordInboundTraffic(context)
-      onStreamRequest(context, event.exchange, event.message)
+      recordInboundGossip(context)
+      onGossipStreamRequest(context, event.exchange, event.message)
       break
     case "reply":
-      recordInboundTraffic(context)
-      onStreamReply(context, event.exchange, event.message)
+      recordInboundGossip(context)
+      onGossipStreamReply(context, event.exchange, event.message)
       break
     case "no-reply":
-      onStreamReply(context, event.exchange, { kind: "nothing", reason: event.reason })
+      onGossipStreamReply(context, event.exchange, { kind: "nothing", reason: event.reason })
       break
     case "timer":
       onTimer(context, event.timer)
       break
     case "peers":
-      setPeers(context, event.peers)
+      setExpectedGossipPeers(context, event.peers)
       break
     case "meta":
       updateMeta(context, event.meta)
       break
     case "sync":
-      syncWith(context, event.node)
+      startPushPullWith(context, event.node)
       break
     case "verify":
-      verifyMember(context, event)
+      startMemberCheck(context, event)
       break
     case "leave":
       leave(context)
@@ -106,18 +106,18 @@ export function step(
 }
 
 /** Starts a push/pull with nodes that were considered dead and that gossip now shows to be alive. */
-function syncWithReturnedNodes(before: SwimState, context: StepContext): void {
+function syncWithReturnedNodes(before: SwimState, context: SwimStepContext): void {
   for (const effect of context.effects) {
     // Fetch the state directly from the node, because an implausibly high incarnation number is accepted only from the node
     // itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestCatchUpSync(context, effect.node ?? "")
+      requestCatchUpPushPull(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
-    if (before.nodes.get(effect.node.name)?.state === "dead") requestCatchUpSync(context, effect.node.name)
+    if (before.nodes.get(effect.node.name)?.state === "dead") requestCatchUpPushPull(context, effect.node.name)
   }
 }
 
-function start(context: StepContext): void {
+function start(context: SwimStepContext): void {
   const { draft, nowMs, random } = context
   const { probeIntervalMs, gossipIntervalMs, pushPullIntervalMs } = draft.settings
   broadcastAlive(context)
@@ -129,14 +129,14 @@ function start(context: StepContext): void {
 }
 
 /** Broadcasts this node's metadata if it has changed. */
-function updateMeta(context: StepContext, meta: Uint8Array): void {
+function updateMeta(context: SwimStepContext, meta: Uint8Array): void {
   const { draft } = context
   if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
   if (draft.leaving === "no") broadcastAlive(context)
 }
 
-function onMessage(context: StepContext, message: PacketMessage, from: GossipEndpoint): void {
+function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: GossipEndpoint): void {
   switch (message.kind) {
     case "ping":
       return onPing(context, message, from)
@@ -147,11 +147,11 @@ function onMessage(context: StepContext, message: PacketMessage, from: GossipEnd
     case "nack":
       return onNack(context, message)
     case "alive":
-      return onAlive(context, message)
+      return onAliveMessage(context, message)
     case "suspect":
-      return onSuspect(context, message)
+      return onSuspectMessage(context, message)
     case "dead":
-      return onDead(context, message)
+      return onDeadMessage(context, message)
     case "user":
       return // These messages are for applications on top of memberlist. MetalLB sends none.
     default:
@@ -160,29 +160,29 @@ function onMessage(context: StepContext, message: PacketMessage, from: GossipEnd
 }
 
 /** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
-const timers: Readonly<Record<string, (context: StepContext, nodeName: string) => void>> = {
+const timers: Readonly<Record<string, (context: SwimStepContext, nodeName: string) => void>> = {
   probe: onProbeTick,
-  "probe-timeout": onProbeTimeout,
+  "probe-timeout": onDirectPingTimeout,
   "probe-deadline": onProbeDeadline,
   gossip,
-  "push-pull": onSyncTick,
+  "push-pull": onPushPullTick,
   suspicion: onSuspicionTimeout,
-  relay: (context, seqNo) => onRelayTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => onVerifyTimer(context, Number(seqNo)),
-  unverified: (context, seqNo) => onVerifyTimeout(context, Number(seqNo)),
-  join: runJoinRound,
-  return: rejoin,
-  leave: (context) => completeLeave(context, false),
+  relay: (context, seqNo) => onIndirectPingTimer(context, Number(seqNo)),
+  verify: (context, seqNo) => startMemberCheckGracePeriod(context, Number(seqNo)),
+  unverified: (context, seqNo) => onMemberCheckTimeout(context, Number(seqNo)),
+  join: joinMissingPeers,
+  return: rejoinGossipCluster,
+  leave: (context) => completeGossipLeave(context, false),
 }
 
-function onTimer(context: StepContext, timer: string): void {
+function onTimer(context: SwimStepContext, timer: string): void {
   const slash = timer.indexOf("/")
   const name = slash < 0 ? timer : timer.slice(0, slash)
   timers[name]?.(context, timer.slice(name.length + 1))
 }
 
 /** Starts the gossip timer if broadcasts are queued. The timer does not run while the queue is empty, which saves wake-ups. */
-function scheduleGossip(context: StepContext): void {
+function scheduleGossip(context: SwimStepContext): void {
   const { draft, nowMs } = context
   if (draft.isGossiping || draft.queue.length === 0) return
   const { gossipIntervalMs } = draft.settings
@@ -193,7 +193,7 @@ function scheduleGossip(context: StepContext): void {
 }
 
 /** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
-function gossip(context: StepContext): void {
+function gossip(context: SwimStepContext): void {
   const { draft, nowMs, random } = context
   const { gossipIntervalMs, gossipNodes, gossipToTheDeadMs } = draft.settings
   draft.isGossiping = false
@@ -206,13 +206,13 @@ function gossip(context: StepContext): void {
   for (const node of pickRandom(reachable, gossipNodes, random)) {
     const messages = takePendingBroadcasts(context, 0)
     if (messages.length === 0) return
-    const payload = encodeCompound(messages)
+    const payload = encodeCompoundMessage(messages)
     context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, hasChecksum: supportsChecksum(node) })
   }
 }
 
 /** Starts a graceful leave. From now on, this node no longer refutes dead messages. */
-function leave(context: StepContext): void {
+function leave(context: SwimStepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })
   if (draft.leaving === "done") return void context.effects.push({ kind: "left", isComplete: true })
@@ -221,10 +221,10 @@ function leave(context: StepContext): void {
   draft.round = undefined
   context.effects.push({ kind: "cancel-timer", timer: "join" })
   const self = draft.nodes.get(draft.name)
-  if (self) onDead(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
-  const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isMember(node))
+  if (self) onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
+  const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
   if (hasOtherMembers) setTimer(context, "leave", LEAVE_MS)
-  else completeLeave(context, true)
+  else completeGossipLeave(context, true)
 }
 
 function throwUnhandled(value: never): never {

@@ -1,13 +1,31 @@
-import type { PushPull, PushPullNode, StreamMessage } from "../../protocols/memberlist/message.ts"
-import { nodeState } from "../../protocols/memberlist/numbers.ts"
+import type {
+  GossipPushPullMessage,
+  PushPullMemberEntry,
+  GossipTcpMessage,
+} from "../../protocols/memberlist/message.ts"
+import { memberlistNodeState } from "../../protocols/memberlist/numbers.ts"
 import { computePushPullDelayMs } from "./formulas.ts"
-import { mergeRemoteState } from "./membership.ts"
+import { mergeRemoteMemberList } from "./membership.ts"
 import { isAddressedToSelf, onTcpPingResult } from "./probe.ts"
-import { type GossipEndpoint, getNodeEndpoint, isMember, type JoinRound, swimLimits, type SwimNode } from "./state.ts"
-import { openStream, pickRandom, listPushPullNodes, rejectMessage, setTimer, type StepContext } from "./step-context.ts"
+import {
+  type GossipEndpoint,
+  getNodeEndpoint,
+  isAliveOrSuspect,
+  type GossipJoinRound,
+  swimLimits,
+  type SwimNode,
+} from "./state.ts"
+import {
+  openGossipStream,
+  pickRandom,
+  listPushPullNodes,
+  rejectGossipMessage,
+  setTimer,
+  type SwimStepContext,
+} from "./step-context.ts"
 
 /** Starts the periodic push/pull with a random member. */
-export function onSyncTick(context: StepContext): void {
+export function onPushPullTick(context: SwimStepContext): void {
   const { draft, random } = context
   setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
@@ -16,9 +34,9 @@ export function onSyncTick(context: StepContext): void {
 }
 
 /** Starts a push/pull (full state exchange) with the node now. */
-export function syncWith(context: StepContext, name: string): void {
+export function startPushPullWith(context: SwimStepContext, name: string): void {
   const node = context.draft.nodes.get(name)
-  if (node && isMember(node) && name !== context.draft.name) exchangeTables(context, node)
+  if (node && isAliveOrSuspect(node) && name !== context.draft.name) exchangeTables(context, node)
 }
 
 /** The approximate number of members that start a push/pull with a returning node, regardless of the cluster's size. */
@@ -29,15 +47,15 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestCatchUpSync(context: StepContext, name: string): void {
+export function requestCatchUpPushPull(context: SwimStepContext, name: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
-  syncWith(context, name)
+  startPushPullWith(context, name)
 }
 
-const exchangeTables = (context: StepContext, partner: SwimNode): void =>
-  openStream(
+const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
+  openGossipStream(
     context,
     { kind: "sync", peer: getNodeEndpoint(partner) },
     getNodeEndpoint(partner),
@@ -45,7 +63,7 @@ const exchangeTables = (context: StepContext, partner: SwimNode): void =>
     context.draft.settings.tcpTimeoutMs,
   )
 
-const buildPushPull = (context: StepContext, join: boolean): PushPull => ({
+const buildPushPull = (context: SwimStepContext, join: boolean): GossipPushPullMessage => ({
   kind: "push-pull",
   join,
   nodes: listPushPullNodes(context),
@@ -53,12 +71,12 @@ const buildPushPull = (context: StepContext, join: boolean): PushPull => ({
 })
 
 /** Handles a request on an inbound stream. */
-export function onStreamRequest(context: StepContext, exchange: string, message: StreamMessage): void {
+export function onGossipStreamRequest(context: SwimStepContext, exchange: string, message: GossipTcpMessage): void {
   if (message.kind === "push-pull") {
     // Reply with this node's state from before the merge.
     context.effects.push({ kind: "answer", exchange, message: buildPushPull(context, message.join) })
     const error = mergeTable(context, message.nodes)
-    if (error) rejectMessage(context, "incompatible-versions", error)
+    if (error) rejectGossipMessage(context, "incompatible-versions", error)
   } else if (message.kind === "ping" && isAddressedToSelf(context, message)) {
     context.effects.push({
       kind: "answer",
@@ -68,15 +86,15 @@ export function onStreamRequest(context: StepContext, exchange: string, message:
   } else {
     context.effects.push({ kind: "close", exchange })
     if (message.kind === "ping")
-      rejectMessage(context, "not-for-me", `received a TCP gossip ping for another node (${message.node})`)
+      rejectGossipMessage(context, "not-for-me", `received a TCP gossip ping for another node (${message.node})`)
   }
 }
 
 /** Handles the reply on an outbound stream, or its absence. */
-export function onStreamReply(
-  context: StepContext,
+export function onGossipStreamReply(
+  context: SwimStepContext,
   exchange: string,
-  result: StreamMessage | { kind: "nothing"; reason: string },
+  result: GossipTcpMessage | { kind: "nothing"; reason: string },
 ): void {
   const purpose = context.draft.exchanges.get(exchange)
   if (!purpose) return
@@ -90,16 +108,20 @@ export function onStreamReply(
   else if (result.kind === "error") error = `remote error: ${result.error}`
   else error = `unexpected reply ${result.kind}`
   if (purpose.kind === "join") onJoinResult(context, purpose.peer, error)
-  else if (error && result.kind !== "nothing") rejectMessage(context, "incompatible-versions", error)
+  else if (error && result.kind !== "nothing") rejectGossipMessage(context, "incompatible-versions", error)
 }
 
 /**
  * Merges another node's member list. If the protocol versions are incompatible, returns an error message and merges nothing.
  * `remote` is set if this node started the exchange.
  */
-function mergeTable(context: StepContext, nodes: readonly PushPullNode[], remote?: GossipEndpoint): string | undefined {
-  const error = checkVersions(context, nodes)
-  if (!error) mergeRemoteState(context, nodes, remote)
+function mergeTable(
+  context: SwimStepContext,
+  nodes: readonly PushPullMemberEntry[],
+  remote?: GossipEndpoint,
+): string | undefined {
+  const error = checkGossipVersions(context, nodes)
+  if (!error) mergeRemoteMemberList(context, nodes, remote)
   return error
 }
 
@@ -107,7 +129,10 @@ function mergeTable(context: StepContext, nodes: readonly PushPullNode[], remote
  * Returns an error message if a node's protocol or application version is outside the range that all live nodes
  * support.
  */
-export function checkVersions(context: StepContext, remote: readonly PushPullNode[]): string | undefined {
+export function checkGossipVersions(
+  context: SwimStepContext,
+  remote: readonly PushPullMemberEntry[],
+): string | undefined {
   const all = [...listPushPullNodes(context), ...remote]
   for (const [label, at] of [
     ["protocol", 0],
@@ -116,7 +141,7 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
     let lowest = 0
     let highest = 255
     for (const { state, vsn } of all) {
-      if (state !== nodeState.alive || !vsn?.length) continue
+      if (state !== memberlistNodeState.alive || !vsn?.length) continue
       lowest = Math.max(lowest, vsn[at] ?? 0)
       highest = Math.min(highest, vsn[at + 1] ?? 0)
     }
@@ -130,12 +155,12 @@ export function checkVersions(context: StepContext, remote: readonly PushPullNod
 }
 
 /** Sets the expected members. Joins are retried for those that are missing. */
-export function setPeers(context: StepContext, peers: readonly GossipEndpoint[]): void {
+export function setExpectedGossipPeers(context: SwimStepContext, peers: readonly GossipEndpoint[]): void {
   const { draft } = context
   const known = new Set(draft.peers.map(toEndpointKey))
   draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
-  if (!draft.round) return runJoinRound(context)
+  if (!draft.round) return joinMissingPeers(context)
   // Add new peers to the running round of join attempts, because the next round may be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
@@ -146,7 +171,7 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers retry missing peers. */
 const ROUND_MS = 60_000
 
-export function runJoinRound(context: StepContext): void {
+export function joinMissingPeers(context: SwimStepContext): void {
   const { draft } = context
   // This node has left temporarily to reset its incarnation number. Try to join again later.
   if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
@@ -157,14 +182,14 @@ export function runJoinRound(context: StepContext): void {
   advanceRound(context, draft.round)
 }
 
-function onJoinResult(context: StepContext, peer: GossipEndpoint, error: string | undefined): void {
+function onJoinResult(context: SwimStepContext, peer: GossipEndpoint, error: string | undefined): void {
   const { round } = context.draft
   if (!round) return
   const errors = error ? [...round.errors, `${peer.address}:${peer.port}: ${error}`] : round.errors
   advanceRound(context, { ...round, active: round.active - 1, joined: round.joined + (error ? 0 : 1), errors })
 }
 
-function advanceRound(context: StepContext, round: JoinRound): void {
+function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
   const { draft, random } = context
   const stillMissing = new Set(listMissingPeers(context).map(toEndpointKey))
   let { waiting, active, joined } = round
@@ -178,7 +203,7 @@ function advanceRound(context: StepContext, round: JoinRound): void {
       continue
     }
     active++
-    openStream(context, { kind: "join", peer }, peer, buildPushPull(context, true), draft.settings.tcpTimeoutMs)
+    openGossipStream(context, { kind: "join", peer }, peer, buildPushPull(context, true), draft.settings.tcpTimeoutMs)
   }
   draft.round = { ...round, waiting, active, joined }
   if (active > 0) return
@@ -192,9 +217,11 @@ function advanceRound(context: StepContext, round: JoinRound): void {
 }
 
 /** Returns the expected peers that are not members. */
-function listMissingPeers(context: StepContext): GossipEndpoint[] {
+function listMissingPeers(context: SwimStepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
-  const taken = new Set([...nodes.values()].filter(isMember).map((node) => toEndpointKey(getNodeEndpoint(node))))
+  const taken = new Set(
+    [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeEndpoint(node))),
+  )
   taken.add(toEndpointKey(advertise))
   return peers.filter((peer) => !taken.has(toEndpointKey(peer)))
 }

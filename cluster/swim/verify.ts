@@ -1,7 +1,14 @@
 import { ipToBytes } from "../../protocols/ip.ts"
-import type { IndirectPing, Ping } from "../../protocols/memberlist/message.ts"
+import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/message.ts"
 import { type SwimEvent, getNodeEndpoint, swimLimits, type SwimNode } from "./state.ts"
-import { takeNextSeqNo, pickRandom, sendWithGossip, setTimer, getPingSource, type StepContext } from "./step-context.ts"
+import {
+  takeNextSeqNo,
+  pickRandom,
+  sendWithPiggybackedGossip,
+  setTimer,
+  getPingSource,
+  type SwimStepContext,
+} from "./step-context.ts"
 
 type Target = Pick<SwimNode, "addr" | "port">
 
@@ -15,8 +22,8 @@ const readMs = 5
  * Checks whether a node responds now, by sending direct and indirect pings at once. The result does not affect membership.
  * `at` is the address to ping if the node is no longer in the member list.
  */
-export function verifyMember(
-  context: StepContext,
+export function startMemberCheck(
+  context: SwimStepContext,
   { id, node: name, at, timeoutMs }: Extract<SwimEvent, { kind: "verify" }>,
 ): void {
   const { draft } = context
@@ -25,13 +32,13 @@ export function verifyMember(
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
   const seqNo = takeNextSeqNo(context)
   draft.verifications.set(seqNo, id)
-  const ping: Ping = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
-  sendWithGossip(context, getNodeEndpoint(target), ping)
+  const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
+  sendWithPiggybackedGossip(context, getNodeEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
   )
   const { addr, port } = target
-  const indirect: IndirectPing = {
+  const indirect: GossipIndirectPing = {
     kind: "indirect-ping",
     seqNo,
     target: addr,
@@ -41,12 +48,12 @@ export function verifyMember(
     ...getPingSource(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
-    sendWithGossip(context, getNodeEndpoint(relay), indirect)
+    sendWithPiggybackedGossip(context, getNodeEndpoint(relay), indirect)
   setTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
 /** Reports a node as alive if the ack belongs to a pending `verify` request. Returns false if it does not. */
-export function onVerifyAck(context: StepContext, seqNo: number): boolean {
+export function onMemberCheckAck(context: SwimStepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
   context.draft.verifications.delete(seqNo)
@@ -55,11 +62,11 @@ export function onVerifyAck(context: StepContext, seqNo: number): boolean {
 }
 
 /** Starts the final grace period (`readMs`) of a `verify` request, because the ack may still be in the socket buffer. */
-export function onVerifyTimer(context: StepContext, seqNo: number): void {
+export function startMemberCheckGracePeriod(context: SwimStepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
 }
 
-export function onVerifyTimeout(context: StepContext, seqNo: number): void {
+export function onMemberCheckTimeout(context: SwimStepContext, seqNo: number): void {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return
   context.draft.verifications.delete(seqNo)

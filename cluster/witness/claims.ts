@@ -1,4 +1,4 @@
-import type { WitnessResponse, WitnessClaim } from "./messages.ts"
+import type { SplitBrainWitnessResponse, SplitBrainWitnessClaim } from "./messages.ts"
 
 /**
  * The duration after which two overlapping claims count as a split brain. Claims overlap briefly during a hand-over or
@@ -10,19 +10,22 @@ const splitAfterMs = 3000
  * Returns another node's claim that conflicts with this node's claim to an address, or undefined. Claims conflict if they
  * have overlapped for `splitAfterMs`. If there are several, the winning claim is returned.
  */
-export function findConflictingClaim({ own, others }: WitnessResponse): WitnessClaim | undefined {
+export function findConflictingAddressClaim({
+  own,
+  others,
+}: SplitBrainWitnessResponse): SplitBrainWitnessClaim | undefined {
   const rivals = own === undefined ? others : others.filter((other) => computeOverlapMs(own, other) >= splitAfterMs)
-  return [...rivals].sort((a, b) => (outranksClaim(a, b) ? -1 : 1))[0]
+  return [...rivals].sort((a, b) => (outranksAddressClaim(a, b) ? -1 : 1))[0]
 }
 
-const computeOverlapMs = (a: WitnessClaim, b: WitnessClaim): number =>
+const computeOverlapMs = (a: SplitBrainWitnessClaim, b: SplitBrainWitnessClaim): number =>
   Math.min(a.renewedMs, b.renewedMs) - Math.max(a.sinceMs, b.sinceMs)
 
 /**
  * Returns true if claim `a` to an address wins over claim `b`. The higher epoch wins. Epochs can be equal after the witness
  * store has lost its data; the lower node name then wins.
  */
-export const outranksClaim = (
-  a: Pick<WitnessClaim, "epoch" | "node">,
-  b: Pick<WitnessClaim, "epoch" | "node">,
+export const outranksAddressClaim = (
+  a: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
+  b: Pick<SplitBrainWitnessClaim, "epoch" | "node">,
 ): boolean => (a.epoch === b.epoch ? a.node < b.node : a.epoch > b.epoch)

@@ -4,17 +4,20 @@ import type { ActorRef } from "../../supervision/reference.ts"
  * The split-brain witness: an external store in which each node records the addresses that it announces. It is reached over a
  * separate network. Each new claim increments the address's epoch, and expires unless renewed. Times use the store's clock.
  */
-export interface WitnessStore {
+export interface SplitBrainWitnessStore {
   /** The store's address for display, without the password. */
   readonly displayUrl: string
   /** Returns one response per request, in order. Rejects if the store fails. */
-  exchange(by: ClaimingNode, requests: readonly WitnessRequest[]): Promise<readonly WitnessResponse[]>
+  exchange(
+    by: AddressClaimingNode,
+    requests: readonly SplitBrainWitnessRequest[],
+  ): Promise<readonly SplitBrainWitnessResponse[]>
   /** Closes the connection without waiting. */
   close(): void
 }
 
 /** The node on whose behalf addresses are claimed. */
-export interface ClaimingNode {
+export interface AddressClaimingNode {
   readonly node: string
   /** The MACs with which the node announces. */
   readonly macs: readonly string[]
@@ -23,7 +26,7 @@ export interface ClaimingNode {
 }
 
 /** A request to the split-brain witness to claim, watch or release one address. */
-export interface WitnessRequest {
+export interface SplitBrainWitnessRequest {
   readonly ip: string
   /**
    * The operation on the address. With `claim`, this node announces the address, and `epoch` is that of its previous
@@ -36,15 +39,15 @@ export interface WitnessRequest {
 }
 
 /** The split-brain witness's response to a request: the nodes that now claim the address. */
-export interface WitnessResponse {
+export interface SplitBrainWitnessResponse {
   /** This node's claim to the address. Set only if the request was a `claim`. */
-  readonly own?: WitnessClaim
+  readonly own?: SplitBrainWitnessClaim
   /** The unexpired claims of other nodes to the address. The witness store limits their number. */
-  readonly others: readonly WitnessClaim[]
+  readonly others: readonly SplitBrainWitnessClaim[]
 }
 
 /** A node's claim to an address. Times are in milliseconds on the store's clock. */
-export interface WitnessClaim {
+export interface SplitBrainWitnessClaim {
   readonly node: string
   readonly macs: readonly string[]
   readonly epoch: number
@@ -53,7 +56,7 @@ export interface WitnessClaim {
 }
 
 /** Messages to the witness actor. */
-export type WitnessCommand =
+export type SplitBrainWitnessCommand =
   /**
    * Sets the addresses that this node announces (`claim`), and those it has given up because the witness showed a conflict
    * (`watch`).
@@ -65,10 +68,10 @@ export type WitnessCommand =
       readonly watch: readonly string[]
     }
   /** Subscribes to reports. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<WitnessReport> }
+  | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessReport> }
 
 /** The witness's state. Sent on subscription and after each change. */
-export interface WitnessReport {
+export interface SplitBrainWitnessReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
   /** Whether the witness store is reachable. Undefined until the first request has completed. */
@@ -78,12 +81,12 @@ export interface WitnessReport {
   /** The number of announced addresses that are not recorded in the witness store, because they exceed the limit per node. */
   readonly unclaimed: number
   /** The addresses that another node has claimed in the witness store for some time, while this node claims or watches them. */
-  readonly conflicts: readonly WitnessConflict[]
-  readonly counts: WitnessCounts
+  readonly conflicts: readonly SplitBrainWitnessConflict[]
+  readonly counts: SplitBrainWitnessCounts
 }
 
 /** Another node's claim to an address that this node claims or watches. */
-export interface WitnessConflict {
+export interface SplitBrainWitnessConflict {
   readonly ip: string
   readonly node: string
   readonly macs: readonly string[]
@@ -92,7 +95,7 @@ export interface WitnessConflict {
   readonly ownEpoch?: number
 }
 
-export interface WitnessCounts {
+export interface SplitBrainWitnessCounts {
   /** The number of failed requests to the split-brain witness. */
   readonly failures: number
   /** The number of detected split brains. */

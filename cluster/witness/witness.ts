@@ -2,20 +2,20 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { findConflictingClaim } from "./claims.ts"
+import { findConflictingAddressClaim } from "./claims.ts"
 import type {
-  WitnessResponse,
-  WitnessCommand,
-  WitnessConflict,
-  WitnessCounts,
-  WitnessRequest,
-  WitnessReport,
-  WitnessStore,
+  SplitBrainWitnessResponse,
+  SplitBrainWitnessCommand,
+  SplitBrainWitnessConflict,
+  SplitBrainWitnessCounts,
+  SplitBrainWitnessRequest,
+  SplitBrainWitnessReport,
+  SplitBrainWitnessStore,
 } from "./messages.ts"
 
-export interface WitnessConfig {
+export interface SplitBrainWitnessConfig {
   readonly nodeName: string
-  readonly store: WitnessStore
+  readonly store: SplitBrainWitnessStore
 }
 
 /** How often this node renews its claims. */
@@ -28,22 +28,22 @@ const exchangeTimeoutMs = 2000
 const maxBackoffMs = 15_000
 const maxClaims = 4096
 
-export type WitnessMessage =
-  | WitnessCommand
+export type SplitBrainWitnessMessage =
+  | SplitBrainWitnessCommand
   | { readonly kind: "due" }
-  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly WitnessResponse[] }
+  | { readonly kind: "answered"; readonly exchange: number; readonly answers: readonly SplitBrainWitnessResponse[] }
   | { readonly kind: "failed"; readonly exchange: number; readonly reason: string }
 
-type Announced = Omit<Extract<WitnessCommand, { readonly kind: "announced" }>, "kind">
+type Announced = Omit<Extract<SplitBrainWitnessCommand, { readonly kind: "announced" }>, "kind">
 
 interface WitnessState {
-  readonly config: WitnessConfig
+  readonly config: SplitBrainWitnessConfig
   readonly announced: Announced
   /** The epoch (generation number) of this node's claim to each address, as assigned by the witness store. */
   readonly epochs: ReadonlyMap<string, number>
   /** Addresses whose claims must be released, because this node no longer announces them. */
   readonly released: ReadonlySet<string>
-  readonly inFlight: { readonly exchange: number; readonly requests: readonly WitnessRequest[] } | undefined
+  readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainWitnessRequest[] } | undefined
   /**
    * True if the announced addresses changed while a request to the witness was pending. Another request then follows
    * immediately.
@@ -52,18 +52,18 @@ interface WitnessState {
   readonly exchanges: number
   readonly failuresInARow: number
   readonly up: boolean | undefined
-  readonly conflicts: readonly WitnessConflict[]
-  readonly counts: WitnessCounts
-  readonly subscriber: ActorRef<WitnessReport> | undefined
-  readonly lastSent: WitnessReport | undefined
+  readonly conflicts: readonly SplitBrainWitnessConflict[]
+  readonly counts: SplitBrainWitnessCounts
+  readonly subscriber: ActorRef<SplitBrainWitnessReport> | undefined
+  readonly lastSent: SplitBrainWitnessReport | undefined
 }
-type Self = Context<WitnessMessage>
+type Self = Context<SplitBrainWitnessMessage>
 
 /**
  * Records this node's addresses in the split-brain witness, an external store, and reports when another node claims them too.
  * Announcements never wait for the witness. If it is unreachable, only a warning is logged.
  */
-export const witnessActor: Actor<WitnessConfig, WitnessState, WitnessMessage> = {
+export const splitBrainWitnessActor: Actor<SplitBrainWitnessConfig, WitnessState, SplitBrainWitnessMessage> = {
   kind: "witness",
   start: (config) => ({
     config,
@@ -109,15 +109,19 @@ function release(state: WitnessState): WitnessState {
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }
 
-function buildRequests({ announced, epochs, released }: WitnessState): readonly WitnessRequest[] {
-  const claims = announced.claim.slice(0, maxClaims).map((ip): WitnessRequest => {
+function buildRequests({ announced, epochs, released }: WitnessState): readonly SplitBrainWitnessRequest[] {
+  const claims = announced.claim.slice(0, maxClaims).map((ip): SplitBrainWitnessRequest => {
     const epoch = epochs.get(ip)
     return { ip, operation: omitUndefined({ kind: "claim", epoch }) }
   })
   const watched = announced.watch
     .slice(0, maxClaims)
-    .map((ip): WitnessRequest => ({ ip, operation: { kind: "watch" } }))
-  return [...claims, ...watched, ...[...released].map((ip): WitnessRequest => ({ ip, operation: { kind: "release" } }))]
+    .map((ip): SplitBrainWitnessRequest => ({ ip, operation: { kind: "watch" } }))
+  return [
+    ...claims,
+    ...watched,
+    ...[...released].map((ip): SplitBrainWitnessRequest => ({ ip, operation: { kind: "release" } })),
+  ]
 }
 
 /** Sends this node's claims to the witness store. Postpones that while another request is pending, or during a back-off. */
@@ -132,7 +136,7 @@ function startExchange(state: WitnessState, context: Self): WitnessState {
   const requests = buildRequests(state)
   context.timers.set("due", exchangeTimeoutMs, { kind: "due" })
   const claimant = { node: config.nodeName, macs: announced.macs, ttlMs }
-  const sendToSelf = (message: WitnessMessage) => context.send(context.self, message)
+  const sendToSelf = (message: SplitBrainWitnessMessage) => context.send(context.self, message)
   config.store.exchange(claimant, requests).then(
     (answers) => sendToSelf({ kind: "answered", exchange: number, answers }),
     (error: unknown) =>
@@ -147,12 +151,12 @@ function onTimer(state: WitnessState, context: Self): WitnessState {
   return onFailure(state, `no answer within ${exchangeTimeoutMs} ms`, context)
 }
 
-function onResponses(state: WitnessState, answers: readonly WitnessResponse[], context: Self): WitnessState {
+function onResponses(state: WitnessState, answers: readonly SplitBrainWitnessResponse[], context: Self): WitnessState {
   const { inFlight, config } = state
   const epochs = new Map(state.epochs)
   const released = new Set(state.released)
   const claimed = new Set(state.announced.claim)
-  const conflicts: WitnessConflict[] = []
+  const conflicts: SplitBrainWitnessConflict[] = []
   for (const [i, { ip, operation }] of (inFlight?.requests ?? []).entries()) {
     const answer = answers[i]
     if (answer === undefined) continue
@@ -163,7 +167,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
       if (claimed.has(ip)) epochs.set(ip, own.epoch)
       else released.add(ip)
     }
-    const competitor = operation.kind === "release" ? undefined : findConflictingClaim(answer)
+    const competitor = operation.kind === "release" ? undefined : findConflictingAddressClaim(answer)
     if (competitor === undefined) continue
     const { node, macs, epoch } = competitor
     conflicts.push(omitUndefined({ ip, node, macs, epoch, ownEpoch: own?.epoch }))
@@ -189,7 +193,7 @@ function onResponses(state: WitnessState, answers: readonly WitnessResponse[], c
   return state.isDirty ? startExchange(published, context) : published
 }
 
-const isKnown = (conflicts: readonly WitnessConflict[], ip: string): boolean =>
+const isKnown = (conflicts: readonly SplitBrainWitnessConflict[], ip: string): boolean =>
   conflicts.some((conflict) => conflict.ip === ip && conflict.ownEpoch !== undefined)
 
 /**
@@ -214,7 +218,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
 
 function report(state: WitnessState, context: Self): WitnessState {
   const { subscriber, announced, config, up, conflicts, epochs, counts, lastSent } = state
-  const current: WitnessReport = {
+  const current: SplitBrainWitnessReport = {
     kind: "witness-report",
     displayUrl: config.store.displayUrl,
     up,

@@ -20,7 +20,7 @@ export const validateSchema = <Value>(schema: TypedSchema<Value>, value: unknown
   read(schema, value, path, true)
 
 /** Works like `validateSchema`, but checks only types and required fields. */
-export const validateTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
+export const validateSchemaTypes = <Value>(schema: TypedSchema<Value>, value: unknown, path: string) =>
   read(schema, value, path, false)
 
 function read<Value>(

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Schemas of custom resources, in the structural OpenAPI v3 form that CustomResourceDefinitions use. Each schema is the
- * source of the CRD, the validation in `check.ts`, and the TypeScript type (`TypeOf`).
+ * source of the CRD, the validation in `check.ts`, and the TypeScript type (`SchemaValueType`).
  */
 
 /** Constraints and documentation of a value. The CRD keeps their order. */
@@ -46,7 +46,7 @@ export interface TypedSchema<Value = unknown> extends SchemaOptions {
 export type SchemaFields = Readonly<Record<string, TypedSchema>>
 
 /** The type of the values that a schema accepts. */
-export type TypeOf<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
+export type SchemaValueType<Of extends TypedSchema> = Of extends TypedSchema<infer Value> ? Value : never
 
 /** The options of a field's schema. A string is short for `{ description }`. */
 type SchemaDetails = string | SchemaOptions
@@ -70,7 +70,7 @@ export const integerField = (details: SchemaDetails = {}): TypedSchema<number> =
 })
 
 /**
- * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateTypes` does not check the allowed
+ * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateSchemaTypes` does not check the allowed
  * values.
  */
 export const enumField = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
@@ -96,7 +96,9 @@ export const labelsField = (details: SchemaDetails = {}): TypedSchema<Readonly<R
 })
 
 type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
-  { readonly [Name in Needed]: TypeOf<Of[Name]> } & { readonly [Name in Exclude<keyof Of, Needed>]?: TypeOf<Of[Name]> }
+  { readonly [Name in Needed]: SchemaValueType<Of[Name]> } & {
+    readonly [Name in Exclude<keyof Of, Needed>]?: SchemaValueType<Of[Name]>
+  }
 >
 type Flat<Type> = { [Name in keyof Type]: Type[Name] }
 

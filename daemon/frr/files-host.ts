@@ -1,23 +1,23 @@
 import { isDeepStrictEqual } from "node:util"
-import type { FrrHost, FrrStatus, FrrSession } from "../../config/frr-host.ts"
+import type { FrrBackendApi, FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
 import type { ClientClock } from "../../kubernetes/client/time.ts"
 import { type FrrConfiguration, formatNeighbourId, listRouterPrefixes } from "../../protocols/frr/configuration.ts"
 import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
+import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import {
   readOptionalFile,
-  type ReloaderFiles,
-  type ReloadStatus,
-  readReloadStatus,
-  signalReloader,
+  type FrrReloaderPaths,
+  type FrrReloadStatus,
+  readFrrReloadStatus,
+  signalFrrReloader,
   writeFrrConfiguration,
 } from "./reloader-files.ts"
 
-export interface FrrFilesOptions {
-  readonly files: ReloaderFiles
+export interface FrrSidecarOptions {
+  readonly files: FrrReloaderPaths
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
@@ -29,7 +29,7 @@ export interface FrrFilesOptions {
   readonly time: ClientClock
 }
 
-export interface FrrFilesHost extends FrrHost {
+export interface FrrSidecarClient extends FrrBackendApi {
   /**
    * Sets the raw FRR configuration from the `bgpextras` ConfigMap, which is appended to `frr.conf`. The file is not written
    * before the first call, so that a restarted speaker does not remove that configuration from FRR.
@@ -50,7 +50,7 @@ const sessionPollMs = 2_000
  * Drives an FRR sidecar: writes `frr.conf`, signals the reloader, and polls the session states. The reloader validates
  * each file first, so a rejected one leaves the last valid configuration active.
  */
-export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
+export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarClient {
   const { files, hostname, logLevel, debounceMs, query, log, time } = options
   const listeners = new Set<(status: FrrStatus) => void>()
   let desired: FrrConfiguration | undefined
@@ -60,13 +60,13 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   let active: FrrConfiguration | undefined
   /** True while a reload of FRR is in progress. */
   let isReloading = false
-  let lastStatus: ReloadStatus | undefined = readReloadStatus(files.status)
+  let lastStatus: FrrReloadStatus | undefined = readFrrReloadStatus(files.status)
   let cancelWrite: (() => void) | undefined
   let cancelRetry: (() => void) | undefined
   let cancelStatusPoll: (() => void) | undefined
   let cancelSessionPoll: (() => void) | undefined
   let problem: string | undefined
-  let sessions: ReadonlyMap<string, FrrSession> = new Map()
+  let sessions: ReadonlyMap<string, FrrSessionStatus> = new Map()
   let queryError: string | undefined
   let lastPublished: FrrStatus | undefined
 
@@ -91,7 +91,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     const configuration = desired
     const text = render(configuration)
     const stored = writeFrrConfiguration(files.configuration, text)
-    const signalled = stored.ok ? signalReloader(files.pid) : stored
+    const signalled = stored.ok ? signalFrrReloader(files.pid) : stored
     if (!signalled.ok) {
       const cause = stored.ok ? "reload" : "writeConfig"
       if (problem !== signalled.error) log.error("cannot reload FRR", { op: "reload", cause, error: signalled.error })
@@ -107,7 +107,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   /** Polls the reloader's status file. */
   function pollStatus(): void {
     cancelStatusPoll?.()
-    const status = readReloadStatus(files.status)
+    const status = readFrrReloadStatus(files.status)
     if (status !== undefined && status.written !== lastStatus?.written) {
       lastStatus = status
       onReloaded(status.outcome)
@@ -115,7 +115,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
     cancelStatusPoll = time.after(isReloading ? statusPollMs.soon : statusPollMs.later, pollStatus)
   }
 
-  function onReloaded(outcome: ReloadStatus["outcome"]): void {
+  function onReloaded(outcome: FrrReloadStatus["outcome"]): void {
     isReloading = false
     if (outcome === "unreadable")
       return log.error("cannot parse the status file of the FRR reloader", { op: "reload-validate", cause: "Fields" })
@@ -135,7 +135,7 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 
   async function querySessions(): Promise<void> {
-    const response = await query(showNeighborsCommand)
+    const response = await query(showBgpNeighborsCommand)
     if (response.ok)
       sessions = new Map(
         parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatNeighbourId(at, vrf), session]),
@@ -192,7 +192,10 @@ export function createFrrFilesHost(options: FrrFilesOptions): FrrFilesHost {
   }
 }
 
-const listUnknownSessions = (desired: FrrConfiguration | undefined, reason: string): ReadonlyMap<string, FrrSession> =>
+const listUnknownSessions = (
+  desired: FrrConfiguration | undefined,
+  reason: string,
+): ReadonlyMap<string, FrrSessionStatus> =>
   new Map(
     desired?.routers.flatMap(({ vrf, neighbours }) =>
       neighbours.map(({ at }) => [

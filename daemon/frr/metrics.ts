@@ -7,17 +7,17 @@ import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
 import { exportBgpSessionMetrics } from "../metrics/bgp.ts"
 import type { MetricsExporter } from "../metrics/exporter.ts"
 import { type HttpHandler, textResponse } from "../http/serve.ts"
-import { showNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
+import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
 import type { FrrDaemon } from "./vty.ts"
 
 /** Runs a VTY command on an FRR daemon, and returns its output. */
-export type FrrQuery = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
+export type FrrCommandRunner = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
 
 /** The port in the metrics of a disconnected session, for which FRR reports none. */
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
-export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log: Log): Promise<void> {
+export async function exportFrrMetrics(to: MetricsExporter, query: FrrCommandRunner, log: Log): Promise<void> {
   const fetchOutput = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const response = await query(daemon, command)
     if (response.ok) return response.value
@@ -25,7 +25,7 @@ export async function exportFrrMetrics(to: MetricsExporter, query: FrrQuery, log
     return ""
   }
   const [neighbours, paths, counters] = await Promise.all([
-    fetchOutput("bgpd", showNeighborsCommand, "BGP neighbors"),
+    fetchOutput("bgpd", showBgpNeighborsCommand, "BGP neighbors"),
     fetchOutput("bfdd", "show bfd peers json", "BFD peers"),
     fetchOutput("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
@@ -75,7 +75,7 @@ function parseBfdPeers(states: string, counters: string): readonly BfdSessionCou
 const daemons: readonly FrrDaemon[] = ["watchfrr", "zebra", "bgpd", "bfdd", "staticd"]
 
 /** Serves `/livez`, which MetalLB's manifests use to check that all FRR daemons run. */
-export function createFrrLivenessHandler(query: FrrQuery): HttpHandler {
+export function createFrrLivenessHandler(query: FrrCommandRunner): HttpHandler {
   return async ({ path }) => {
     if (path !== "/livez") return undefined
     const responses = await Promise.all(

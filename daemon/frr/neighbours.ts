@@ -1,4 +1,4 @@
-import { type FrrMessageCounts, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
+import { type FrrMessageCounts, type FrrSessionStatus, parseFrrSessionState } from "../../config/frr-host.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
@@ -9,12 +9,12 @@ export interface FrrNeighbour {
   readonly vrf?: string
   /** The neighbor's TCP port. Absent while there is no connection. */
   readonly port?: number
-  readonly session: FrrSession
+  readonly session: FrrSessionStatus
 }
 
-export const showNeighborsCommand = "show bgp vrf all neighbors json"
+export const showBgpNeighborsCommand = "show bgp vrf all neighbors json"
 
-/** Parses the output of `showNeighborsCommand`. Skips malformed entries. */
+/** Parses the output of `showBgpNeighborsCommand`. Skips malformed entries. */
 export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
   Object.entries(getObjectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
     Object.entries(getObjectAt(neighbours)).flatMap(([at, neighbour]) => {
@@ -31,7 +31,7 @@ export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
     }),
   )
 
-function parseSession(neighbour: JsonObject): FrrSession {
+function parseSession(neighbour: JsonObject): FrrSessionStatus {
   const stats = getObjectAt(neighbour, "messageStats")
   const families = Object.values(getObjectAt(neighbour, "addressFamilyInfo"))
   const bfdStatus = asString(getObjectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()

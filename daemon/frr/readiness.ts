@@ -1,4 +1,4 @@
-import type { SessionReport } from "../../actors/session/messages.ts"
+import type { BgpSessionReport } from "../../actors/session/messages.ts"
 import type { ClientClock } from "../../kubernetes/client/time.ts"
 
 /** The minimum wait before the speaker is ready. FRR learns of the peers a moment after the speaker does. */
@@ -10,12 +10,12 @@ const maxWaitMs = 30_000
  * Delays readiness until FRR's sessions are established, so that a rolling update never leaves the router without
  * routes. `getWaitReason` returns the reason to wait. Once ready, the speaker stays ready.
  */
-export function createFrrReadiness(time: Pick<ClientClock, "monotonicMs">) {
+export function createFrrReadinessCheck(time: Pick<ClientClock, "monotonicMs">) {
   let fromMs: number | undefined
   let isReady = false
   return {
     isReady: () => isReady,
-    getWaitReason(sessions: readonly Pick<SessionReport, "name" | "state">[]): string | undefined {
+    getWaitReason(sessions: readonly Pick<BgpSessionReport, "name" | "state">[]): string | undefined {
       fromMs ??= time.monotonicMs()
       const waitedMs = time.monotonicMs() - fromMs
       const names = sessions.filter(({ state }) => state !== "established").map(({ name }) => name)

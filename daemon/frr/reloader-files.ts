@@ -3,7 +3,7 @@ import path from "node:path"
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The paths of the files that the speaker shares with FRR's reloader sidecar, named as in MetalLB's `frr-reloader.sh`. */
-export interface ReloaderFiles {
+export interface FrrReloaderPaths {
   readonly configuration: string
   readonly pid: string
   readonly lock: string
@@ -13,7 +13,7 @@ export interface ReloaderFiles {
 }
 
 /** Returns the paths of the shared files in `directory`. */
-export const getReloaderFiles = (directory: string): ReloaderFiles => ({
+export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
   configuration: path.join(directory, "frr.conf"),
   pid: path.join(directory, "reloader.pid"),
   lock: path.join(directory, "lock"),
@@ -22,7 +22,7 @@ export const getReloaderFiles = (directory: string): ReloaderFiles => ({
 })
 
 /** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
-export function signalReloader(pidFile: string): Result<void, string> {
+export function signalFrrReloader(pidFile: string): Result<void, string> {
   const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
   if (!/^[1-9]\d{0,9}\s*$/.test(text)) return err(`${pidFile} does not contain a PID`)
@@ -39,14 +39,14 @@ export function signalReloader(pidFile: string): Result<void, string> {
   }
 }
 
-export interface ReloadStatus {
+export interface FrrReloadStatus {
   /** Identifies the reload: the timestamp in the status file plus the file's mtime, which is more precise than a second. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
 
 /** Reads the status file (`<epoch seconds> success|failure`). Returns undefined before the first reload. */
-export function readReloadStatus(file: string): ReloadStatus | undefined {
+export function readFrrReloadStatus(file: string): FrrReloadStatus | undefined {
   const text = readOptionalFile(file)
   if (text === undefined) return undefined
   const [, seconds = "", outcome] = /^(\d+) (success|failure)\s*$/.exec(text) ?? []

@@ -19,7 +19,7 @@ const timeoutMs = 10_000
  * Reads request bodies within one memory budget. Over budget, the oldest incomplete body is dropped, so slow clients
  * cannot block fast ones.
  */
-export class BodyReader {
+export class RequestBodyReader {
   readonly #budgetBytes: number
   readonly #onRefused: (reason: "bodies" | "body-late") => void
   /** The request bodies that are being read, oldest first. */

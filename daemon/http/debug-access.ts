@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from "node:crypto"
-import { createAccessCheck } from "../../kubernetes/client/access.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { debugAudience } from "../../kubernetes/client/debug-token.ts"
+import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import { debugTokenAudience } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
@@ -9,13 +9,13 @@ import { type HttpHandler, textResponse } from "./serve.ts"
  * Returns a handler that refuses POST requests (capture and probes) without a debug token, and passes on all others.
  * The Pod's own token is accepted too, for commands that run by `kubectl exec`.
  */
-export function requireDebugToken(cluster: Cluster, namespace: string): HttpHandler {
-  const review = createAccessCheck({
+export function requireDebugToken(cluster: ApiServerClient, namespace: string): HttpHandler {
+  const review = createTokenAuthorizer({
     cluster,
-    audience: debugAudience,
+    audience: debugTokenAudience,
     user: `system:serviceaccount:${namespace}:default`,
   })
-  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${debugAudience}`
+  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${debugTokenAudience}`
   return async ({ method, header }) => {
     const authorization = header("authorization")
     if (method !== "POST" || isPodToken(authorization)) return undefined

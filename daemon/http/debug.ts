@@ -1,18 +1,18 @@
 import pkg from "../../package.json" with { type: "json" }
-import type { System } from "../../supervision/system.ts"
+import type { ActorSystem } from "../../supervision/system.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./serve.ts"
 
 /** Serves the actor tree as JSON, for `troupe actors`. */
-export const createActorsHandler =
-  (system: System): HttpHandler =>
+export const createActorTreeHandler =
+  (system: ActorSystem): HttpHandler =>
   async ({ path }) =>
     path === "/debug/actors"
       ? jsonResponse({ version: pkg.version, counters: system.counters(), tree: await system.snapshot() })
       : undefined
 
 /** Serves `POST /debug/actors/kill`, which crashes one actor. It needs the debug socket and `--debug-kill`. */
-export const createKillHandler =
-  (system: System, isAllowed: boolean): HttpHandler =>
+export const createKillActorHandler =
+  (system: ActorSystem, isAllowed: boolean): HttpHandler =>
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return textResponse("use POST", 405)

@@ -1,13 +1,13 @@
 import http from "node:http"
 import type { Http2SecureServer } from "node:http2"
 import type { Server as HttpsServer } from "node:https"
-import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
+import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 
-export interface ServerTls {
+export interface ServerTlsConfig {
   readonly settings: TlsSettings
-  readonly pair: KeyPair
+  readonly pair: CertificateWithKey
   readonly http2?: boolean
 }
 
@@ -26,7 +26,7 @@ type AnyServer = http.Server | HttpsServer | Http2SecureServer
 
 /** Creates an HTTP, HTTPS or HTTP/2 server. TLS is imported on demand, so that the health port opens sooner. */
 export async function createHttpServer(
-  tls: ServerTls | undefined,
+  tls: ServerTlsConfig | undefined,
   listener: http.RequestListener,
 ): Promise<Result<AnyServer, string>> {
   try {
@@ -41,7 +41,7 @@ export async function createHttpServer(
 }
 
 async function createHttp1(
-  tls: ServerTls | undefined,
+  tls: ServerTlsConfig | undefined,
   listener: http.RequestListener,
 ): Promise<http.Server | HttpsServer> {
   const timeouts = {
@@ -51,13 +51,13 @@ async function createHttp1(
   }
   if (!tls) return http.createServer(timeouts, listener)
   const https = await import("node:https")
-  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toSecureOptions(tls) }, listener)
+  return https.createServer({ ...timeouts, keepAliveTimeout: keepAliveTimeoutMs, ...toTlsServerOptions(tls) }, listener)
 }
 
-async function createHttp2(tls: ServerTls, listener: http.RequestListener): Promise<Http2SecureServer> {
+async function createHttp2(tls: ServerTlsConfig, listener: http.RequestListener): Promise<Http2SecureServer> {
   const http2 = await import("node:http2")
   const server = http2.createSecureServer({
-    ...toSecureOptions(tls),
+    ...toTlsServerOptions(tls),
     allowHTTP1: true,
     settings: { maxConcurrentStreams: 100 },
   })
@@ -68,7 +68,7 @@ async function createHttp2(tls: ServerTls, listener: http.RequestListener): Prom
 }
 
 /** Returns the options for Node's TLS server. They contain the private key. */
-export const toSecureOptions = ({ settings, pair }: ServerTls) => ({
+export const toTlsServerOptions = ({ settings, pair }: ServerTlsConfig) => ({
   ...settings,
   cert: pair.cert,
   key: pair.key.reveal(),

@@ -1,21 +1,21 @@
 import { X509Certificate } from "node:crypto"
 import { sleep, systemClock, type ClientClock } from "../../kubernetes/client/time.ts"
-import type { AccessCheck } from "../../kubernetes/client/access.ts"
-import { dayMs, type KeyPair } from "../../kubernetes/certificates/certificates.ts"
+import type { TokenAuthorizer } from "../../kubernetes/client/access.ts"
+import { dayMs, type CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
 import { issueSelfSignedInSubprocess } from "../../kubernetes/certificates/subprocess.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
 import { type CertificateWatcher, watchCertificateFiles, readCertificateFiles } from "./certificate-files.ts"
-import { type HandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
+import { type HttpHandlerResponse, type HttpHandler, type HttpServer, serveHttp, textResponse } from "./serve.ts"
 
-export interface MetricsPort {
+export interface MetricsServerOptions {
   readonly host: string
   readonly port: number
   /** Directory with `tls.crt` and `tls.key`. If empty, a self-signed certificate is kept in memory. */
   readonly certDirectory: string
   readonly settings: TlsSettings
-  readonly access: AccessCheck
+  readonly access: TokenAuthorizer
   readonly metrics: HttpHandler
   /** Handlers that need no authorization. */
   readonly others?: readonly HttpHandler[]
@@ -37,19 +37,19 @@ export function createMetricsHandler(read: () => Promise<string>): HttpHandler {
  * Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error message if the port cannot
  * be opened.
  */
-export async function openMetricsPort({
+export async function startMetricsServer({
   certDirectory,
   settings,
   time = systemClock,
   ...port
-}: MetricsPort): Promise<Result<HttpServer, string>> {
+}: MetricsServerOptions): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
   const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
   const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
-  const onRenewed = (pair: KeyPair) => {
+  const onRenewed = (pair: CertificateWithKey) => {
     server.use(pair)
     port.log.info("loaded a new certificate for /metrics", { op: "certificates", directory: certDirectory })
   }
@@ -70,8 +70,8 @@ const validityCheckMs = 60_000
 
 /** Replaces the certificate when it is not yet valid or about to expire, for example after the clock was corrected. */
 function renewSelfSigned(
-  first: KeyPair,
-  onRenewed: (pair: KeyPair) => void,
+  first: CertificateWithKey,
+  onRenewed: (pair: CertificateWithKey) => void,
   log: Log,
   time: ClientClock,
 ): CertificateWatcher {
@@ -92,7 +92,7 @@ function renewSelfSigned(
   return { stop: async () => stopped.abort() }
 }
 
-async function issueSelfSigned(time: ClientClock): Promise<Result<KeyPair, string>> {
+async function issueSelfSigned(time: ClientClock): Promise<Result<CertificateWithKey, string>> {
   try {
     return ok(await issueSelfSignedInSubprocess(time.wallMs()))
   } catch (error) {
@@ -101,7 +101,7 @@ async function issueSelfSigned(time: ClientClock): Promise<Result<KeyPair, strin
 }
 
 /** Requires authorization for `/metrics`. Other paths go to the next handler. */
-export function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, log: Log): HttpHandler {
+export function authorizeMetrics(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
   let lastLoggedReason = ""
   return async (request) => {
     if (request.path !== "/metrics") return undefined
@@ -117,10 +117,10 @@ export function authorizeMetrics(authorizer: AccessCheck, handler: HttpHandler, 
 }
 
 const refusals = {
-  unauthenticated: (message: string): HandlerResponse => ({
+  unauthenticated: (message: string): HttpHandlerResponse => ({
     ...textResponse(message, 401),
     headers: { "www-authenticate": "Bearer" },
   }),
-  forbidden: (message: string): HandlerResponse => textResponse(message, 403),
-  unavailable: (message: string): HandlerResponse => textResponse(message, 503),
+  forbidden: (message: string): HttpHandlerResponse => textResponse(message, 403),
+  unavailable: (message: string): HttpHandlerResponse => textResponse(message, 503),
 }

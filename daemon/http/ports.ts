@@ -10,9 +10,9 @@ const retryMs = 10_000
  * Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in the metrics and
  * retried.
  */
-export class HttpPorts {
+export class HttpListenerSet {
   readonly #log: Log
-  readonly #ports = new Map<string, HttpPort>()
+  readonly #ports = new Map<string, RetryingHttpListener>()
 
   constructor(log: Log) {
     this.#log = log
@@ -23,8 +23,8 @@ export class HttpPorts {
     name: string,
     open: () => Promise<Result<HttpServer, string>>,
     onOpened?: (server: HttpServer) => void,
-  ): HttpPort {
-    const port = new HttpPort(name, { open, onOpened }, this.#log)
+  ): RetryingHttpListener {
+    const port = new RetryingHttpListener(name, { open, onOpened }, this.#log)
     this.#ports.set(name, port)
     return port
   }
@@ -58,7 +58,7 @@ interface Opening {
 }
 
 /** An HTTP port of a daemon. If the port cannot be opened, opening is retried until it succeeds. */
-export class HttpPort {
+export class RetryingHttpListener {
   readonly #name: string
   readonly #opening: Opening
   readonly #log: Log

@@ -27,7 +27,7 @@ export interface PprofProfile {
 type ValueType = readonly [type: string, unit: string]
 
 /** Encodes a profile for `go tool pprof` (profile.proto), without compression. */
-export function encodeProfile(profile: PprofProfile): Uint8Array {
+export function encodePprofProfile(profile: PprofProfile): Uint8Array {
   const stringTable = new pprof.StringTable()
   const encodeValueType = ([type, unit]: ValueType) => ({
     type: stringTable.dedup(type),

@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import { gzipSync } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
-import { type HandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
+import { type HttpHandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
 /** The interval between CPU samples. It gives 100 Hz, which is Go's default, like the 512 KiB between heap samples. */
 const cpuPeriodUs = 10_000
@@ -50,9 +50,9 @@ export async function startProfiling(): Promise<ProfilingServer> {
   return { handler, stop: () => session.disconnect() }
 }
 
-async function toProfileResponse(profile: PprofProfile): Promise<HandlerResponse> {
-  const { encodeProfile } = await import("./pprof-format.ts")
-  return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodeProfile(profile)) }
+async function toProfileResponse(profile: PprofProfile): Promise<HttpHandlerResponse> {
+  const { encodePprofProfile } = await import("./pprof-format.ts")
+  return { status: 200, type: "application/octet-stream", body: "", bytes: gzipSync(encodePprofProfile(profile)) }
 }
 
 const toStackFrame = ({ functionName, url, lineNumber }: Runtime.CallFrame): StackFrame => ({

@@ -21,7 +21,7 @@ interface OpenRequest {
 }
 
 /** Limits the memory and the CPU time that the open requests of one port take. */
-export class RequestQueue {
+export class HttpRequestQueue {
   readonly #onRefused: (reason: RequestQueueRejection) => void
   /** The open requests, oldest first. */
   readonly #open = new Map<ServerResponse, OpenRequest>()

@@ -1,16 +1,16 @@
 import fs from "node:fs"
 import type http from "node:http"
 import type { AddressInfo, Socket } from "node:net"
-import type { KeyPair } from "../../kubernetes/certificates/certificates.ts"
+import type { CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { BodyReader } from "./bodies.ts"
+import { RequestBodyReader } from "./bodies.ts"
 import { ConnectionLimiter } from "./connections.ts"
-import { createHttpServer, formatListenError, toSecureOptions, type ServerTls } from "./http-server.ts"
+import { createHttpServer, formatListenError, toTlsServerOptions, type ServerTlsConfig } from "./http-server.ts"
 import { removeStaleSocket } from "./stale-socket.ts"
-import { RequestQueue, type RequestQueueRejection } from "./requests.ts"
+import { HttpRequestQueue, type RequestQueueRejection } from "./requests.ts"
 
 /** The response of a handler. `type` is the Content-Type, and defaults to plain text. */
-export interface HandlerResponse {
+export interface HttpHandlerResponse {
   readonly status: number
   readonly type?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -19,7 +19,7 @@ export interface HandlerResponse {
   readonly bytes?: Uint8Array
 }
 /** A request without its body. */
-export interface RequestHead {
+export interface HttpRequestHead {
   readonly method: string
   readonly path: string
   readonly query: URLSearchParams
@@ -29,14 +29,14 @@ export interface RequestHead {
   readonly header: (name: string) => string
 }
 /** A request with its body. */
-export interface HandlerRequest extends RequestHead {
+export interface HttpHandlerRequest extends HttpRequestHead {
   /** The request body. It is empty on ports that accept no bodies. */
   readonly body: string
 }
 /** Handles a request, or returns undefined to pass it to the next handler. */
 export type HttpHandler = (
-  request: HandlerRequest,
-) => HandlerResponse | undefined | Promise<HandlerResponse | undefined>
+  request: HttpHandlerRequest,
+) => HttpHandlerResponse | undefined | Promise<HttpHandlerResponse | undefined>
 
 /** A listening HTTP server. */
 export interface HttpServer {
@@ -46,7 +46,7 @@ export interface HttpServer {
    * Replaces the TLS certificate for new connections.
    * @throws {Error} if the key does not match the certificate.
    */
-  readonly use: (pair: KeyPair) => void
+  readonly use: (pair: CertificateWithKey) => void
   /** Counts dropped connections and requests by reason. */
   readonly refused: () => ReadonlyMap<HttpRejectionReason, number>
   readonly close: () => Promise<void>
@@ -61,9 +61,9 @@ export type HttpRejectionReason =
   | RequestQueueRejection
 
 /** Builds a plain-text response with a trailing newline. */
-export const textResponse = (body: string, status = 200): HandlerResponse => ({ status, body: `${body}\n` })
+export const textResponse = (body: string, status = 200): HttpHandlerResponse => ({ status, body: `${body}\n` })
 /** Builds a JSON response. */
-export const jsonResponse = (value: unknown, status = 200): HandlerResponse => ({
+export const jsonResponse = (value: unknown, status = 200): HttpHandlerResponse => ({
   status,
   type: "application/json",
   body: `${JSON.stringify(value)}\n`,
@@ -74,7 +74,7 @@ export type HttpListenAddress =
   | {
       readonly host: string
       readonly port: number
-      readonly tls?: ServerTls
+      readonly tls?: ServerTlsConfig
       /** The limits for request bodies. If they are absent, requests with a body are refused. */
       readonly bodies?: RequestBodyPolicy
     }
@@ -86,7 +86,7 @@ export interface RequestBodyPolicy {
   /** Maximum total size of all bodies that are being received or handled. */
   readonly budgetBytes: number
   /** Returns a response to reject a request before its body is read. */
-  readonly refuse?: (head: RequestHead) => HandlerResponse | undefined
+  readonly refuse?: (head: HttpRequestHead) => HttpHandlerResponse | undefined
 }
 
 const connectionLimits = { total: 500, perSource: 100 }
@@ -105,11 +105,11 @@ export async function serveHttp(
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
   const connections = new ConnectionLimiter(connectionLimits, refuse)
   const rules = "bodies" in at ? at.bodies : undefined
-  const bodies = new BodyReader(rules?.budgetBytes ?? 0, refuse)
-  const requests = new RequestQueue(refuse)
+  const bodies = new RequestBodyReader(rules?.budgetBytes ?? 0, refuse)
+  const requests = new HttpRequestQueue(refuse)
 
   async function respond(request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-    const reject = (rejection: HandlerResponse) => {
+    const reject = (rejection: HttpHandlerResponse) => {
       refuse("headers")
       send(response, rejection, request)
     }
@@ -149,7 +149,7 @@ export async function serveHttp(
         ok({
           port,
           use: (pair) => {
-            if (tls && "setSecureContext" in server) server.setSecureContext(toSecureOptions({ ...tls, pair }))
+            if (tls && "setSecureContext" in server) server.setSecureContext(toTlsServerOptions({ ...tls, pair }))
           },
           refused: () => refused,
           close: () =>
@@ -165,7 +165,7 @@ export async function serveHttp(
   })
 }
 
-function parseHead(request: http.IncomingMessage): RequestHead | undefined {
+function parseHead(request: http.IncomingMessage): HttpRequestHead | undefined {
   const url = URL.parse(request.url ?? "/", "http://localhost")
   if (!url) return undefined
   const { remoteAddress } = request.socket
@@ -184,9 +184,9 @@ const hasBody = ({ headers }: http.IncomingMessage): boolean =>
 /** Rejects a request by its headers, so that an unwanted body is never buffered. */
 function checkHead(
   request: http.IncomingMessage,
-  head: RequestHead,
+  head: HttpRequestHead,
   rules: RequestBodyPolicy | undefined,
-): HandlerResponse | undefined {
+): HttpHandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early
   if (rules === undefined) return textResponse("this port does not accept request bodies", 413)
@@ -196,7 +196,7 @@ function checkHead(
 }
 
 /** Sends the response. `unread` is the request if its body was not read. If it has a body, the connection is then closed. */
-function send(response: http.ServerResponse, result: HandlerResponse, unread?: http.IncomingMessage): void {
+function send(response: http.ServerResponse, result: HttpHandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = result
   const shouldClose = unread !== undefined && hasBody(unread)
   // HTTP/2 has no Connection header.
@@ -209,19 +209,19 @@ function send(response: http.ServerResponse, result: HandlerResponse, unread?: h
   unread.once("close", () => clearTimeout(timer))
 }
 
-async function dispatch(request: HandlerRequest, handlers: readonly HttpHandler[]): Promise<HandlerResponse> {
+async function dispatch(request: HttpHandlerRequest, handlers: readonly HttpHandler[]): Promise<HttpHandlerResponse> {
   try {
-    return (await runHandlers(handlers, request)) ?? textResponse("not found", 404)
+    return (await runHttpHandlers(handlers, request)) ?? textResponse("not found", 404)
   } catch {
     return textResponse("internal error", 500)
   }
 }
 
 /** Returns the response of the first handler that has one. */
-export async function runHandlers(
+export async function runHttpHandlers(
   handlers: readonly HttpHandler[],
-  request: HandlerRequest,
-): Promise<HandlerResponse | undefined> {
+  request: HttpHandlerRequest,
+): Promise<HttpHandlerResponse | undefined> {
   for (const handler of handlers) {
     const response = await handler(request)
     if (response) return response

@@ -1,11 +1,11 @@
-import type { MessageCounts, SessionReport } from "../../actors/session/messages.ts"
+import type { BgpMessageCounts, BgpSessionReport } from "../../actors/session/messages.ts"
 import type { MetricsExporter, MetricSamples } from "./exporter.ts"
 
 /** The fields of a BGP session that both the native backend and FRR provide. */
 export type BgpSessionCounters = Pick<
-  SessionReport,
+  BgpSessionReport,
   "address" | "port" | "state" | "prefixesSent" | "updatesSent" | "messages"
-> & { readonly transport: Pick<SessionReport["transport"], "vrf"> }
+> & { readonly transport: Pick<BgpSessionReport["transport"], "vrf"> }
 
 const labels = ["peer", "vrf"]
 
@@ -13,7 +13,7 @@ const labels = ["peer", "vrf"]
  * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
  * `<address>:<port>`.
  */
-export function exportBgpMetrics(to: MetricsExporter, sessions: readonly SessionReport[]): void {
+export function exportBgpMetrics(to: MetricsExporter, sessions: readonly BgpSessionReport[]): void {
   exportBgpSessionMetrics(to, sessions)
   const { samples, sum } = groupByPeer(sessions)
   to.gauge(
@@ -97,7 +97,7 @@ function groupByPeer<Session extends BgpSessionCounters>(sessions: readonly Sess
 const messageCounters: readonly (readonly [
   name: string,
   direction: "sent" | "received",
-  key: keyof MessageCounts,
+  key: keyof BgpMessageCounts,
   help: string,
 ])[] = [
   ["metallb_bgp_opens_sent", "sent", "opens", "Number of BGP OPEN messages sent"],

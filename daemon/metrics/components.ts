@@ -1,5 +1,10 @@
 import type { HistoryMetrics } from "../../actors/history/messages.ts"
-import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import {
+  type MetricsExporter,
+  type MetricSamples,
+  toUnlabeledMetricSample,
+  toLabeledMetricSamples,
+} from "./exporter.ts"
 import type { GossipCounters } from "../../cluster/messages.ts"
 
 /** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
@@ -7,19 +12,19 @@ export function exportHistoryMetrics(
   to: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  to.gauge("troupe_history_entries", "Number of event history entries in memory", [], toSingleSample(entries))
+  to.gauge("troupe_history_entries", "Number of event history entries in memory", [], toUnlabeledMetricSample(entries))
   to.gauge(
     "troupe_history_bytes",
     "Size of the event history entries in memory, in bytes",
     [],
-    toSingleSample(characters),
+    toUnlabeledMetricSample(characters),
   )
-  to.counter("troupe_history_written_total", "History entries recorded", [], toSingleSample(written))
+  to.counter("troupe_history_written_total", "History entries recorded", [], toUnlabeledMetricSample(written))
   to.counter(
     "troupe_history_lost_total",
     "History entries that could not be written to the file",
     [],
-    toSingleSample(lost),
+    toUnlabeledMetricSample(lost),
   )
 }
 
@@ -27,16 +32,16 @@ export function exportHistoryMetrics(
 export function exportGossipMetrics(to: MetricsExporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
   const help = "Rejected gossip messages and connections, and gossip errors, by reason"
-  to.counter("troupe_gossip_refused_total", help, ["reason"], toSamplesByKey(counters.errors))
+  to.counter("troupe_gossip_refused_total", help, ["reason"], toLabeledMetricSamples(counters.errors))
 }
 
 /** Exports the number of requests to run diagnostic probes, by outcome. */
-export function exportProbeMetrics(to: MetricsExporter, samples: MetricSamples): void {
+export function exportProbeRequestMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
 }
 
 /** Exports the losses of real-time priority by thread. */
-export function exportRealtimeMetrics(to: MetricsExporter, samples: MetricSamples): void {
+export function exportThreadPriorityMetrics(to: MetricsExporter, samples: MetricSamples): void {
   to.counter(
     "troupe_realtime_stepdowns_total",
     "Times that a thread temporarily lost its real-time priority because it used too much CPU",

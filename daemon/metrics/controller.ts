@@ -1,7 +1,12 @@
 import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
-import { type MetricsExporter, type MetricSamples, toSingleSample, toSamplesByKey } from "./exporter.ts"
-import type { Leadership } from "../leadership.ts"
-import { exportClientMetrics } from "./metrics.ts"
+import {
+  type MetricsExporter,
+  type MetricSamples,
+  toUnlabeledMetricSample,
+  toLabeledMetricSamples,
+} from "./exporter.ts"
+import type { ControllerLeadership } from "../leadership.ts"
+import { exportK8sClientMetrics } from "./metrics.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 /** Metrics that only the leading controller has. */
@@ -21,10 +26,13 @@ export const listControllerWorkQueues = ({
 ]
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
-export function exportControllerClientMetrics(to: MetricsExporter, active: ActiveControllerMetrics | undefined): void {
+export function exportControllerK8sClientMetrics(
+  to: MetricsExporter,
+  active: ActiveControllerMetrics | undefined,
+): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
-  exportClientMetrics(to, {
+  exportK8sClientMetrics(to, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
     isLoaded: active?.allocator.configuration.loaded ?? false,
@@ -74,40 +82,53 @@ export function exportControllerMetrics(
     "troupe_retained_addresses",
     "Released addresses that are retained for their last Service",
     [],
-    toSingleSample(retention.addresses),
+    toUnlabeledMetricSample(retention.addresses),
   )
   to.counter(
     "troupe_address_retention_evictions_total",
     "Retained addresses that were forgotten because their stored list reached its size limit",
     [],
-    toSingleSample(retention.evictions),
+    toUnlabeledMetricSample(retention.evictions),
   )
   to.counter(
     "troupe_address_retention_errors_total",
     "Times that the stored list of retained addresses was missing or damaged, or could not be read or written",
     [],
-    toSingleSample(retention.errors),
+    toUnlabeledMetricSample(retention.errors),
   )
   to.counter(
     "troupe_address_probes_total",
     "Checks whether an address is already in use on the network before it is assigned, by result: free, conflict or timeout",
     ["result"],
-    toSamplesByKey(probes),
+    toLabeledMetricSamples(probes),
   )
-  to.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toSamplesByKey(services))
+  to.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toLabeledMetricSamples(services))
   to.gauge(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service; metallb_speaker_announced shows which node announces it",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  to.counter("troupe_allocator_reconciles_total", "Number of Service reconciles", [], toSingleSample(reconciles))
+  to.counter(
+    "troupe_allocator_reconciles_total",
+    "Number of Service reconciles",
+    [],
+    toUnlabeledMetricSample(reconciles),
+  )
 }
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
-export function exportLeaderMetrics(to: MetricsExporter, { role, lease }: Pick<Leadership, "role" | "lease">): void {
+export function exportLeaderMetrics(
+  to: MetricsExporter,
+  { role, lease }: Pick<ControllerLeadership, "role" | "lease">,
+): void {
   const isLeader = role() === "leader"
-  to.gauge("troupe_leader", "1 if this controller assigns addresses, 0 if it stands by", [], toSingleSample(isLeader))
+  to.gauge(
+    "troupe_leader",
+    "1 if this controller assigns addresses, 0 if it stands by",
+    [],
+    toUnlabeledMetricSample(isLeader),
+  )
   const name = lease()
   if (name === undefined) return
   to.gauge(

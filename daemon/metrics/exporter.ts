@@ -14,8 +14,9 @@ export type HistogramSamples = Iterable<readonly [labels: readonly string[], val
 export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>
 
 /** Returns the sample of a metric without labels. A boolean becomes 1 or 0. */
-export const toSingleSample = (value: number | boolean): MetricSamples => [[[], Number(value)]]
+export const toUnlabeledMetricSample = (value: number | boolean): MetricSamples => [[[], Number(value)]]
 
 /** Returns the samples of a metric with one label, whose values are the keys of `counts`. */
-export const toSamplesByKey = <Key extends string>(counts: Readonly<Partial<Record<Key, number>>>): MetricSamples =>
-  Object.entries<number | undefined>(counts).map(([key, count = 0]) => [[key], count])
+export const toLabeledMetricSamples = <Key extends string>(
+  counts: Readonly<Partial<Record<Key, number>>>,
+): MetricSamples => Object.entries<number | undefined>(counts).map(([key, count = 0]) => [[key], count])

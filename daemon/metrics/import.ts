@@ -1,11 +1,11 @@
-import type { BgpReport, SessionReport } from "../../actors/session/messages.ts"
-import { importRejections } from "../../protocols/bgp/rib-in.ts"
-import { type MetricsExporter, type MetricSamples, toSingleSample } from "./exporter.ts"
+import type { BgpReport, BgpSessionReport } from "../../actors/session/messages.ts"
+import { routeRejectionReasons } from "../../protocols/bgp/rib-in.ts"
+import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } from "./exporter.ts"
 
 /** Exports the metrics of imported routes and BGP listeners. */
 export function exportRouteImportMetrics(
   to: MetricsExporter,
-  sessions: readonly SessionReport[],
+  sessions: readonly BgpSessionReport[],
   { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
 ): void {
   const importing = sessions.flatMap(({ address, port, transport, imported }) =>
@@ -22,7 +22,7 @@ export function exportRouteImportMetrics(
     "Routes from the peer that were rejected, by reason",
     ["peer", "vrf", "reason"],
     importing.flatMap(({ labels, imported }) =>
-      importRejections.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
+      routeRejectionReasons.map((reason) => [[...labels, reason], imported.rejected[reason]] as const),
     ),
   )
   const labels = ["address", "port", "vrf"]
@@ -47,18 +47,18 @@ export function exportRouteImportMetrics(
     toListenerSamples(({ refused }) => refused),
   )
   if (kernel === undefined) return
-  to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], toSingleSample(kernel.routes))
-  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], toSingleSample(kernel.rules))
+  to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], toUnlabeledMetricSample(kernel.routes))
+  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], toUnlabeledMetricSample(kernel.rules))
   to.gauge(
     "troupe_kernel_routes_unreachable",
     "Imported routes whose next hop this host cannot reach",
     [],
-    toSingleSample(kernel.unreachable),
+    toUnlabeledMetricSample(kernel.unreachable),
   )
   to.gauge(
     "troupe_kernel_changes_failed",
     "Route and rule changes that the kernel rejected",
     [],
-    toSingleSample(kernel.failed),
+    toUnlabeledMetricSample(kernel.failed),
   )
 }

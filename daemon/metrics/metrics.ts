@@ -1,26 +1,26 @@
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import type { EventCounts } from "../../kubernetes/client/events.ts"
-import type { System } from "../../supervision/system.ts"
-import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
-import { exportRequestMetrics } from "./request.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import type { EventRecorderCounts } from "../../kubernetes/client/events.ts"
+import type { ActorSystem } from "../../supervision/system.ts"
+import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
+import { exportApiRequestMetrics } from "./request.ts"
 
 /** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function scrape(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
+export async function scrapeMetrics(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
   return (await import("./prometheus-text.ts")).renderMetricsText(fill)
 }
 
 /** Exports the Kubernetes Events by outcome. */
-export function exportEventMetrics(to: MetricsExporter, counts: EventCounts): void {
+export function exportKubernetesEventMetrics(to: MetricsExporter, counts: EventRecorderCounts): void {
   to.counter(
     "troupe_events_total",
     "Kubernetes Events by outcome: written, suppressed (rate limit), gathered (aggregated) or lost",
     ["outcome"],
-    toSamplesByKey(counts),
+    toLabeledMetricSamples(counts),
   )
 }
 
 /** Exports MetalLB's four `metallb_k8s_client_*` metrics. */
-export function exportClientMetrics(
+export function exportK8sClientMetrics(
   to: MetricsExporter,
   client: {
     readonly updates: number
@@ -33,43 +33,48 @@ export function exportClientMetrics(
     "metallb_k8s_client_updates_total",
     "Number of k8s object updates that have been processed",
     [],
-    toSingleSample(client.updates),
+    toUnlabeledMetricSample(client.updates),
   )
   to.counter(
     "metallb_k8s_client_update_errors_total",
     "Number of k8s object updates that failed for some reason",
     [],
-    toSingleSample(client.updateErrors),
+    toUnlabeledMetricSample(client.updateErrors),
   )
   to.gauge(
     "metallb_k8s_client_config_loaded_bool",
     "1 if the MetalLB configuration was successfully loaded at least once",
     [],
-    toSingleSample(client.isLoaded),
+    toUnlabeledMetricSample(client.isLoaded),
   )
   to.gauge(
     "metallb_k8s_client_config_stale_bool",
     "1 if running on a stale configuration, because the latest config failed to load",
     [],
-    toSingleSample(client.isStale),
+    toUnlabeledMetricSample(client.isStale),
   )
 }
 
 /** Exports the actor and API request metrics of both daemons. */
-export function exportCommonMetrics(
+export function exportCommonDaemonMetrics(
   to: MetricsExporter,
-  system: System,
-  cluster: Pick<Cluster, "server" | "counters">,
+  system: ActorSystem,
+  cluster: Pick<ApiServerClient, "server" | "counters">,
 ): void {
   const { actors, messages, restarts } = system.counters()
-  to.gauge("troupe_actors", "Running actors in all threads of this process", [], toSingleSample(actors))
-  to.counter("troupe_messages_total", "Messages that actors have handled", [], toSingleSample(messages))
-  to.counter("troupe_actor_restarts_total", "Actors that were restarted after a crash", [], toSingleSample(restarts))
+  to.gauge("troupe_actors", "Running actors in all threads of this process", [], toUnlabeledMetricSample(actors))
+  to.counter("troupe_messages_total", "Messages that actors have handled", [], toUnlabeledMetricSample(messages))
+  to.counter(
+    "troupe_actor_restarts_total",
+    "Actors that were restarted after a crash",
+    [],
+    toUnlabeledMetricSample(restarts),
+  )
   to.counter(
     "troupe_dead_letters_total",
     "Messages that could not be delivered, by reason",
     ["reason"],
-    toSamplesByKey(system.deadLetters()),
+    toLabeledMetricSamples(system.deadLetters()),
   )
-  exportRequestMetrics(to, new URL(cluster.server).host, cluster.counters())
+  exportApiRequestMetrics(to, new URL(cluster.server).host, cluster.counters())
 }

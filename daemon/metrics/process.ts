@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import prom from "prom-client"
-import { type MetricsExporter, toSingleSample } from "./exporter.ts"
+import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
 
 let watched: prom.Registry | undefined
 
@@ -63,13 +63,18 @@ export function exportExtraProcessMetrics(to: MetricsExporter): void {
     received,
     "Number of bytes received by the process over the network.",
     [],
-    toSingleSample(readOctets("InOctets")),
+    toUnlabeledMetricSample(readOctets("InOctets")),
   )
   const sent = "process_network_transmit_bytes_total"
-  to.counter(sent, "Number of bytes sent by the process over the network.", [], toSingleSample(readOctets("OutOctets")))
+  to.counter(
+    sent,
+    "Number of bytes sent by the process over the network.",
+    [],
+    toUnlabeledMetricSample(readOctets("OutOctets")),
+  )
   const limit = /^Max address space +(\d+)/m.exec(read("limits"))?.[1] ?? 2 ** 64
   const name = "process_virtual_memory_max_bytes"
-  to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toSingleSample(Number(limit)))
+  to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toUnlabeledMetricSample(Number(limit)))
 }
 
 function read(file: string): string {

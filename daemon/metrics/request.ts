@@ -1,10 +1,14 @@
 import type { Histogram } from "../../common/work-meter.ts"
-import type { RequestCounter } from "../../kubernetes/client/counters.ts"
+import type { ApiRequestCounter } from "../../kubernetes/client/counters.ts"
 import { httpMethodsByVerb } from "../../kubernetes/client/verbs.ts"
 import type { MetricsExporter } from "./exporter.ts"
 
 /** Exports API request metrics under client-go's names, and ours by resource. */
-export function exportRequestMetrics(to: MetricsExporter, host: string, requests: readonly RequestCounter[]): void {
+export function exportApiRequestMetrics(
+  to: MetricsExporter,
+  host: string,
+  requests: readonly ApiRequestCounter[],
+): void {
   const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByVerb[verb]} ${code}`)
   to.counter(
     "rest_client_requests_total",

@@ -1,11 +1,11 @@
 import type { ElectionPoliciesStatus, SpeakerMetrics } from "../../actors/announcer/messages.ts"
-import type { LivenessReport } from "../../actors/layer2/messages.ts"
+import type { Layer2LivenessReport } from "../../actors/layer2/messages.ts"
 import { exportBfdMetrics } from "./bfd.ts"
 import { exportBgpMetrics } from "./bgp.ts"
-import { type MetricsExporter, toSingleSample, toSamplesByKey } from "./exporter.ts"
+import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
 import { exportRouteImportMetrics } from "./import.ts"
-import { exportClientMetrics } from "./metrics.ts"
-import { exportWitnessMetrics } from "./witness.ts"
+import { exportK8sClientMetrics } from "./metrics.ts"
+import { exportSplitBrainWitnessMetrics } from "./witness.ts"
 import type { WorkQueueMetrics } from "./work.ts"
 
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
@@ -23,25 +23,25 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
     "metallb_layer2_requests_received",
     "Number of layer2 requests received for owned IPs",
     ["ip"],
-    toSamplesByKey(layer2.requestsReceived),
+    toLabeledMetricSamples(layer2.requestsReceived),
   )
   to.counter(
     "metallb_layer2_responses_sent",
     "Number of layer2 responses sent for owned IPs",
     ["ip"],
-    toSamplesByKey(layer2.responsesSent),
+    toLabeledMetricSamples(layer2.responsesSent),
   )
   to.counter(
     "metallb_layer2_gratuitous_sent",
     "Number of gratuitous layer2 packets sent for owned IPs",
     ["ip"],
-    toSamplesByKey(layer2.gratuitousSent),
+    toLabeledMetricSamples(layer2.gratuitousSent),
   )
   to.counter(
     "troupe_layer2_frames_dropped_total",
     "Invalid ARP and NDP frames that were dropped, by reason",
     ["reason"],
-    toSamplesByKey(layer2.dropped ?? {}),
+    toLabeledMetricSamples(layer2.dropped ?? {}),
   )
   to.gauge(
     "troupe_draining",
@@ -53,12 +53,12 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
     "troupe_layer2_handovers_total",
     "Layer 2 addresses handed over to another node, by whether that node's takeover was confirmed in time",
     ["outcome"],
-    toSamplesByKey(metrics.handOvers),
+    toLabeledMetricSamples(metrics.handOvers),
   )
   const { liveness } = layer2
   if (liveness !== undefined) exportLivenessMetrics(to, liveness)
   if (metrics.policies !== undefined) exportPolicyMetrics(to, metrics.policies)
-  exportWitnessMetrics(to, metrics.witness)
+  exportSplitBrainWitnessMetrics(to, metrics.witness)
   exportBgpMetrics(to, sessions)
   exportRouteImportMetrics(to, sessions, metrics)
   exportBfdMetrics(to, metrics.bfd)
@@ -66,9 +66,9 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
     "troupe_bfd_packets_dropped_total",
     "Dropped BFD packets, by reason",
     ["reason"],
-    toSamplesByKey(metrics.bfdDropped ?? {}),
+    toLabeledMetricSamples(metrics.bfdDropped ?? {}),
   )
-  exportClientMetrics(to, {
+  exportK8sClientMetrics(to, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
     isLoaded: metrics.isConfigurationLoaded,
@@ -90,23 +90,23 @@ function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPol
     "troupe_layer2_election_policies",
     "1 while layer 2 election policies choose the announcing nodes, 0 while MetalLB's default election does",
     [],
-    toSingleSample(state === "on"),
+    toUnlabeledMetricSample(state === "on"),
   )
   to.gauge(
     "troupe_layer2_sticky_claims",
     "Addresses that the sticky election policy keeps on this node",
     [],
-    toSingleSample(claims),
+    toUnlabeledMetricSample(claims),
   )
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: LivenessReport): void {
+function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: Layer2LivenessReport): void {
   to.counter(
     "troupe_layer2_takeovers_total",
     "Addresses taken over from a failed node before gossip detected the failure, by reason",
     ["reason"],
-    toSamplesByKey(counts.takeovers),
+    toLabeledMetricSamples(counts.takeovers),
   )
   const counters = [
     [
@@ -137,17 +137,17 @@ function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: 
       "Heartbeat pings that were repeated because no ack arrived in time",
     ],
   ] as const
-  for (const [name, count, help] of counters) to.counter(name, help, [], toSingleSample(count))
+  for (const [name, count, help] of counters) to.counter(name, help, [], toUnlabeledMetricSample(count))
   to.gauge(
     "troupe_layer2_taken_addresses",
     "Addresses that this node announces because the node elected for them has failed",
     [],
-    toSingleSample(taken.length),
+    toUnlabeledMetricSample(taken.length),
   )
   to.gauge(
     "troupe_layer2_yielded_addresses",
     "Addresses that this node is elected for, but leaves to another speaker that announces them",
     [],
-    toSingleSample(yielded.length),
+    toUnlabeledMetricSample(yielded.length),
   )
 }

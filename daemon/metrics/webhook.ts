@@ -1,20 +1,20 @@
 import { createHistogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
-import type { HandlerResponse, HttpHandler, RequestHead } from "../http/serve.ts"
+import type { HttpHandlerResponse, HttpHandler, HttpRequestHead } from "../http/serve.ts"
 
 /** The latency buckets in seconds. Like controller-runtime's webhooks, they use the Prometheus client's defaults. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export interface InstrumentedWebhooks {
   readonly handler: HttpHandler
-  readonly refuse: (head: RequestHead) => HandlerResponse | undefined
+  readonly refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined
   readonly exportMetrics: (to: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
 export function instrumentWebhooks(
   handle: HttpHandler,
-  refuse: (head: RequestHead) => HandlerResponse | undefined,
+  refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined,
 ): InstrumentedWebhooks {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()

@@ -1,14 +1,17 @@
-import type { WitnessStatus } from "../../actors/announcer/messages.ts"
-import { type MetricsExporter, toSingleSample } from "./exporter.ts"
+import type { SplitBrainWitnessStatus } from "../../actors/announcer/messages.ts"
+import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
 
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
-export function exportWitnessMetrics(to: MetricsExporter, witness: WitnessStatus | undefined): void {
+export function exportSplitBrainWitnessMetrics(
+  to: MetricsExporter,
+  witness: SplitBrainWitnessStatus | undefined,
+): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, yielded, counts } = witness
   const exportGauge = (name: string, help: string, value: number) =>
-    to.gauge(`troupe_witness_${name}`, help, [], toSingleSample(value))
+    to.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
-    to.counter(`troupe_witness_${name}`, help, [], toSingleSample(value))
+    to.counter(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   exportGauge("up", "1 if the split-brain witness (Redis) is reachable, 0 if it is not", Number(up === true))
   exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
   exportGauge(

@@ -1,6 +1,9 @@
-import { type ConflictDetectorConfig, conflictDetectorActor } from "../../actors/address-probe/conflict-detector.ts"
-import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
+import {
+  type AddressConflictDetectorConfig,
+  addressConflictDetectorActor,
+} from "../../actors/address-probe/conflict-detector.ts"
+import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
 
-export type AddressProbeThreadConfig = ConflictDetectorConfig & PacketThreadConfig
+export type AddressProbeThreadConfig = AddressConflictDetectorConfig & PacketThreadConfig
 
-servePacketThread(conflictDetectorActor)
+runActorInPacketThread(addressConflictDetectorActor)

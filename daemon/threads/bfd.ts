@@ -1,11 +1,11 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { createDatagramSocketApi } from "../../io/udp-socket.ts"
-import { createRealTimeSwitch, type RealTimeThreadConfig } from "./real-time.ts"
-import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
+import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
+import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
 
 export type BfdThreadConfig = PacketThreadConfig & RealTimeThreadConfig
 
-servePacketThread(bfdActor, (loop, config) => ({
+runActorInPacketThread(bfdActor, (loop, config) => ({
   datagrams: createDatagramSocketApi(loop),
-  realTime: createRealTimeSwitch(config, loop),
+  realTime: createRealTimePriorityToggle(config, loop),
 }))

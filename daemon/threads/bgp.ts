@@ -1,28 +1,28 @@
-import { importRouteProtocolId } from "../../actors/session/kernel-plan.ts"
-import { type BgpConfig, bgpActor } from "../../actors/session/bgp.ts"
-import { usePermittedCapabilities } from "../../io/capabilities.ts"
+import { kernelRouteProtocolId } from "../../actors/session/kernel-plan.ts"
+import { type BgpActorConfig, bgpActor } from "../../actors/session/bgp.ts"
+import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createKernelRoutingApi } from "../../io/routing.ts"
-import { sendToAllNodes } from "../../io/link-messages.ts"
-import { tcpWithOptions } from "../../io/tcp-socket.ts"
+import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
+import { nativeTcpSocketApi } from "../../io/tcp-socket.ts"
 import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
-import { serveThread } from "../../supervision/thread.ts"
-import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
+import { runActorInThisThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
-export type BgpThreadConfig = BgpConfig & CommonThreadConfig
+export type BgpThreadConfig = BgpActorConfig & CommonThreadConfig
 
-const { prepare, prepareListener, ...capabilities } = tcpWithOptions
+const { prepare, prepareListener, ...capabilities } = nativeTcpSocketApi
 const network = {
   connectTcp: createTcpConnector(prepare),
   listenTcp: createTcpListenFunction(prepareListener),
-  sendToAllNodes,
+  sendToAllNodes: sendIcmpv6ToAllNodes,
   ...capabilities,
 }
 
-serveThread(bgpActor, {
+runActorInThisThread(bgpActor, {
   environment() {
-    usePermittedCapabilities()
-    return createRealEnvironment({ network, routing: createKernelRoutingApi(importRouteProtocolId) })
+    enablePermittedCapabilities()
+    return createRealEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })
   },
-  log: (_, config: BgpThreadConfig) => createThreadLog(config),
+  log: (_, config: BgpThreadConfig) => createThreadLogger(config),
 })

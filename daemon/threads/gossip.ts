@@ -1,12 +1,12 @@
 import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
 import { createRealEnvironment } from "../../supervision/real-environment.ts"
-import { serveThread } from "../../supervision/thread.ts"
-import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
+import { runActorInThisThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 export type GossipThreadConfig = GossipConfig & CommonThreadConfig
 
-serveThread(gossipActor, {
+runActorInThisThread(gossipActor, {
   environment: () => createRealEnvironment(),
-  log: (_, config: GossipThreadConfig) => createThreadLog(config),
+  log: (_, config: GossipThreadConfig) => createThreadLogger(config),
 })

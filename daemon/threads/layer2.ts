@@ -1,7 +1,7 @@
 import { type Layer2Config, layer2Actor } from "../../actors/layer2/layer2.ts"
-import { createRealTimeSwitch, type RealTimeThreadConfig } from "./real-time.ts"
-import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
+import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
+import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
 
 export type Layer2ThreadConfig = Layer2Config & PacketThreadConfig & RealTimeThreadConfig
 
-servePacketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimeSwitch(config, loop) }))
+runActorInPacketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimePriorityToggle(config, loop) }))

@@ -1,14 +1,14 @@
-import { usePermittedCapabilities } from "../../io/capabilities.ts"
+import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop, type PollLoop } from "../../io/poll-loop.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import { createRealEnvironment, type EnvironmentOverrides } from "../../supervision/real-environment.ts"
-import { serveThread } from "../../supervision/thread.ts"
-import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
+import { runActorInThisThread } from "../../supervision/thread.ts"
+import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
 export interface PacketThreadConfig extends CommonThreadConfig {
-  /** The file descriptors that the thread has open, from `createDescriptorTable()`. After a crash, the new thread closes them. */
+  /** The file descriptors that the thread has open, from `createFileDescriptorTable()`. After a crash, the new thread closes them. */
   readonly descriptors: SharedArrayBuffer
 }
 
@@ -16,18 +16,18 @@ export interface PacketThreadConfig extends CommonThreadConfig {
  * Runs an actor as the top-level actor of this worker thread, with an event loop that supports raw packet sockets. `extend`
  * returns additions to the actor's environment.
  */
-export function servePacketThread<Config, State, Message>(
+export function runActorInPacketThread<Config, State, Message>(
   actor: Actor<Config, State, Message>,
   extend?: (loop: PollLoop, config: PacketThreadConfig) => EnvironmentOverrides,
 ): void {
-  serveThread<Config & PacketThreadConfig, State, Message>(actor, {
+  runActorInThisThread<Config & PacketThreadConfig, State, Message>(actor, {
     environment(config) {
-      usePermittedCapabilities()
+      enablePermittedCapabilities()
       const loop = createPollLoop(config.descriptors)
       const { timers, immediate } = loop
       const packets = createPacketSocketApi(loop)
       return createRealEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })
     },
-    log: (_, config) => createThreadLog(config),
+    log: (_, config) => createThreadLogger(config),
   })
 }

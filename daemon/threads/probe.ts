@@ -1,7 +1,7 @@
-import { type ObserverConfig, observerActor } from "../../actors/probe/observer.ts"
+import { type ProbeThreadActorConfig, probeThreadActor } from "../../actors/probe/observer.ts"
 import { hostNetworkReader } from "../../io/host.ts"
-import { type PacketThreadConfig, servePacketThread } from "./packet-thread.ts"
+import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
 
-export type ProbeThreadConfig = ObserverConfig & PacketThreadConfig
+export type DiagnosticProbeThreadConfig = ProbeThreadActorConfig & PacketThreadConfig
 
-servePacketThread(observerActor, () => ({ host: hostNetworkReader }))
+runActorInPacketThread(probeThreadActor, () => ({ host: hostNetworkReader }))

@@ -1,20 +1,24 @@
 import { ThreadPriority } from "../../io/priority.ts"
 import type { PollLoop } from "../../io/poll-loop.ts"
-import { type CommonThreadConfig, createThreadLog } from "./thread.ts"
+import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
 export interface RealTimeThreadConfig extends CommonThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `createStepDownCounter`. */
+  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimeDemotionCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const createStepDownCounter = (): SharedArrayBuffer => new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
-export const readStepDowns = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
+export const createRealTimeDemotionCounter = (): SharedArrayBuffer =>
+  new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
+export const readRealTimeDemotions = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
-export function createRealTimeSwitch(config: RealTimeThreadConfig, { timers }: PollLoop): (isEnabled: boolean) => void {
-  const log = createThreadLog(config)
+export function createRealTimePriorityToggle(
+  config: RealTimeThreadConfig,
+  { timers }: PollLoop,
+): (isEnabled: boolean) => void {
+  const log = createThreadLogger(config)
   const priority = new ThreadPriority(timers, ({ isRealTime, share }) => {
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (isRealTime) return log.info("this thread has real-time priority again", fields)

@@ -1,23 +1,23 @@
 import { readFileSync } from "node:fs"
 import { type SplitBrainAction, splitBrainActions } from "../../actors/announcer/yield-to-witness.ts"
-import type { WitnessStore } from "../../cluster/witness/messages.ts"
+import type { SplitBrainWitnessStore } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { FlagValues } from "../flags/parse.ts"
-import { parseWitness } from "./address.ts"
+import { parseSplitBrainWitnessUrl } from "./address.ts"
 
 /** The environment variable with the password of the witness, the Redis server that detects split brains. */
-export const witnessPasswordVariable = "TROUPE_WITNESS_PASSWORD"
+export const redisPasswordEnvVariable = "TROUPE_WITNESS_PASSWORD"
 
 /**
  * Returns a client for the witness, the Redis server that detects split brains, or undefined if none is configured. The
  * client connects on first use.
  * @throws {UserError} if a flag is invalid.
  */
-export function openWitness(
+export function openSplitBrainWitness(
   flags: Pick<FlagValues, "text">,
   env: Readonly<Record<string, string | undefined>>,
-): { readonly store: WitnessStore; readonly onSplit: SplitBrainAction } | undefined {
+): { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction } | undefined {
   const text = flags.text("witness")
   const chosen = flags.text("witness-split")
   const onSplit = splitBrainActions.find((choice) => choice === chosen)
@@ -26,17 +26,18 @@ export function openWitness(
   }
   if (text === "") return undefined
   const prefix = flags.text("witness-prefix")
-  const address = parseWitness(text, { prefix })
+  const address = parseSplitBrainWitnessUrl(text, { prefix })
   if (!address.ok) throw new UserError(address.error)
   const open = async () => {
     // A trailing newline is not part of the password.
     const password =
-      readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ?? (env[witnessPasswordVariable] || undefined)
+      readFlagFile(flags, "witness-password-file")?.replace(/\r?\n$/, "") ??
+      (env[redisPasswordEnvVariable] || undefined)
     const ca = readFlagFile(flags, "witness-ca-file")
-    const withCredentials = parseWitness(text, omitUndefined({ prefix, password, ca }))
+    const withCredentials = parseSplitBrainWitnessUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
-    const { openRedisStore } = await import("./redis-store.ts")
-    return openRedisStore(withCredentials.value)
+    const { openRedisWitnessStore } = await import("./redis-store.ts")
+    return openRedisWitnessStore(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }
@@ -45,8 +46,8 @@ export function openWitness(
  * Returns a witness client that connects on first use. It connects anew after each failure, because the password and CA files
  * may appear late or change.
  */
-function openLazily(displayUrl: string, open: () => Promise<WitnessStore>): WitnessStore {
-  let opened: Promise<WitnessStore> | undefined
+function openLazily(displayUrl: string, open: () => Promise<SplitBrainWitnessStore>): SplitBrainWitnessStore {
+  let opened: Promise<SplitBrainWitnessStore> | undefined
   const close = () => {
     opened?.then(
       (store) => store.close(),

@@ -1,14 +1,14 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  ClaimingNode,
-  WitnessResponse,
-  WitnessClaim,
-  WitnessRequest,
-  WitnessStore,
+  AddressClaimingNode,
+  SplitBrainWitnessResponse,
+  SplitBrainWitnessClaim,
+  SplitBrainWitnessRequest,
+  SplitBrainWitnessStore,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { claimLuaScript } from "./script.ts"
-import type { WitnessAddress } from "./address.ts"
+import { addressClaimLuaScript } from "./script.ts"
+import type { SplitBrainWitnessAddress } from "./address.ts"
 
 const addressesPerScript = 64
 /** The lifetime of an address's epoch counter in Redis. It must outlive every claim, even one of a partitioned node. */
@@ -21,7 +21,11 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
  * disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisStore({ displayUrl, prefix, ...connection }: WitnessAddress): Promise<WitnessStore> {
+export async function openRedisWitnessStore({
+  displayUrl,
+  prefix,
+  ...connection
+}: SplitBrainWitnessAddress): Promise<SplitBrainWitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -48,9 +52,9 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: ClaimingNode,
-    queries: readonly WitnessRequest[],
-  ): Promise<readonly WitnessResponse[]> => {
+    claimant: AddressClaimingNode,
+    queries: readonly SplitBrainWitnessRequest[],
+  ): Promise<readonly SplitBrainWitnessResponse[]> => {
     await ensureConnected()
     if (queries.length === 0) await redis.ping()
     // Split the addresses over several short Lua script calls, so that Redis can serve other clients in between. The calls
@@ -58,7 +62,7 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
       const { keys, args } = buildScriptArguments(prefix, claimant, batch)
-      return parseResponses(await redis.eval(claimLuaScript, keys.length, ...keys, ...args), batch.length)
+      return parseResponses(await redis.eval(addressClaimLuaScript, keys.length, ...keys, ...args), batch.length)
     })
     return (await Promise.all(batches)).flat()
   }
@@ -73,7 +77,11 @@ export async function openRedisStore({ displayUrl, prefix, ...connection }: Witn
   }
 }
 
-function buildScriptArguments(prefix: string, { node, macs, ttlMs }: ClaimingNode, queries: readonly WitnessRequest[]) {
+function buildScriptArguments(
+  prefix: string,
+  { node, macs, ttlMs }: AddressClaimingNode,
+  queries: readonly SplitBrainWitnessRequest[],
+) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])
   const operations = queries.map(({ operation }) => {
     if (operation.kind === "claim") return operation.epoch ?? 0
@@ -90,7 +98,7 @@ function redactError(error: unknown, password: string | undefined): string {
 }
 
 /** Parses the reply of the Lua script. It is validated, because another program may have written to the same Redis keys. */
-function parseResponses(reply: unknown, expected: number): readonly WitnessResponse[] {
+function parseResponses(reply: unknown, expected: number): readonly SplitBrainWitnessResponse[] {
   if (!Array.isArray(reply) || reply.length !== expected) throw new Error("unexpected reply from Redis")
   return reply.map((entry: unknown) => {
     const [own, others] = Array.isArray(entry) ? (entry as unknown[]) : []
@@ -99,7 +107,7 @@ function parseResponses(reply: unknown, expected: number): readonly WitnessRespo
   })
 }
 
-function parseClaim(reply: unknown): WitnessClaim {
+function parseClaim(reply: unknown): SplitBrainWitnessClaim {
   const [node, epoch, sinceMs, renewedMs, macs] = Array.isArray(reply) ? (reply as unknown[]) : []
   if (typeof node !== "string" || typeof macs !== "string" || ![epoch, sinceMs, renewedMs].every(Number.isSafeInteger))
     throw new Error("malformed claim in Redis")

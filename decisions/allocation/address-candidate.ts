@@ -8,24 +8,24 @@ export interface AddressRetention {
 }
 
 /** The result of probing an address on the network. */
-export type ProbeStatus = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
+export type AddressConflictProbeResult = { readonly kind: "free" } | { readonly kind: "conflict"; readonly mac: string }
 
 /**
  * Reasons why a pool should avoid assigning an address: it is retained for a Service, is used elsewhere, or has a conflict
  * according to a probe. All fields are absent if nothing is known about the address.
  */
-export interface Reservation {
+export interface AddressReservation {
   readonly retention?: AddressRetention
   /** A description of what else uses the IP address, such as "the address of node n1". */
   readonly knownUse?: string
-  readonly probe?: ProbeStatus
+  readonly probe?: AddressConflictProbeResult
 }
 
 /** The reservations of one pool, by address. */
-export type PoolReservations = ReadonlyMap<Ip, Reservation>
+export type PoolReservations = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
-export interface AddressCandidate extends Reservation {
+export interface AddressCandidate extends AddressReservation {
   readonly address: Ip
 }
 
@@ -34,7 +34,8 @@ export interface AddressCandidate extends Reservation {
  * last. Otherwise the order is: the Service's own previous address, free addresses, and addresses retained for other Services,
  * oldest first.
  */
-export function compareCandidates(key: ServiceKey, a: Reservation, b: Reservation): number {
-  const getRank = ({ retention }: Reservation) => (retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1))
+export function compareAddressCandidates(key: ServiceKey, a: AddressReservation, b: AddressReservation): number {
+  const getRank = ({ retention }: AddressReservation) =>
+    retention?.service === key ? -2 : (retention?.releasedAtMs ?? -1)
   return Number(a.knownUse !== undefined) - Number(b.knownUse !== undefined) || getRank(a) - getRank(b)
 }

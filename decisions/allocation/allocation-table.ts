@@ -1,57 +1,60 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { Family, Ip } from "../../protocols/ip.ts"
+import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import type { PoolReservations } from "./address-candidate.ts"
 import {
-  type AssignOptions,
-  type Assignment,
+  type PoolAssignOptions,
+  type AddressAssignment,
   PoolAllocator,
-  type PoolCounters,
-  type SharingConstraints,
+  type PoolAddressCounts,
+  type AddressSharingConstraints,
 } from "./pool-allocator.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 
 /** A request to assign or release addresses. The controller's pool actors handle it, or an `AllocationTable` in a simulation. */
-export type AllocationRequest = PoolRequest | { readonly kind: "release"; readonly key: ServiceKey }
+export type AllocationRequest = PoolAllocationRequest | { readonly kind: "release"; readonly key: ServiceKey }
 
 /**
  * A request that one pool assign addresses to a Service. On success, the Service releases its addresses in all other pools,
  * except `otherPool`.
  */
-export type PoolRequest = AssignOptions & {
+export type PoolAllocationRequest = PoolAssignOptions & {
   readonly pool: string
-  readonly terms: SharingConstraints
+  readonly terms: AddressSharingConstraints
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
     /** Assigns the lowest free address of each of `families`, or fails if one is missing. The Service also keeps `keep`. */
-    | { readonly kind: "take"; readonly families: readonly Family[]; readonly keep: readonly Ip[] }
+    | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
   )
 
 /** The addresses that the Service now holds in the pool, or the reason for the refusal. */
-export type PoolResponse = Result<readonly Ip[], AllocationRefusal>
+export type PoolAllocationResponse = Result<readonly Ip[], AllocationRefusal>
 
 /** The addresses of a Service across pools. A dual-stack Service can hold addresses in two. */
-export interface ServiceAssignment extends Assignment {
+export interface MultiPoolAddressAssignment extends AddressAssignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
 /** Runs a request against one pool. */
-export function handlePoolRequest(allocator: PoolAllocator, request: PoolRequest): PoolResponse {
+export function handlePoolAllocationRequest(
+  allocator: PoolAllocator,
+  request: PoolAllocationRequest,
+): PoolAllocationResponse {
   return request.kind === "assign"
     ? allocator.assign(request.terms, request.addresses, request)
     : allocator.take(request.terms, request.families, request.keep, request)
 }
 
 /** Returns the Service's addresses in all pools, after the requested pool has assigned `addresses` to it. */
-export function applyGrant(
-  before: ServiceAssignment | undefined,
-  { pool, terms, otherPool }: PoolRequest,
+export function applyPoolGrant(
+  before: MultiPoolAddressAssignment | undefined,
+  { pool, terms, otherPool }: PoolAllocationRequest,
   addresses: readonly Ip[],
-): ServiceAssignment {
+): MultiPoolAddressAssignment {
   const byPool = new Map([...(before?.byPool ?? [])].filter(([name]) => name === otherPool)).set(pool, addresses)
   return { terms, byPool, addresses: [...byPool.values()].flat() }
 }
@@ -60,7 +63,7 @@ export function applyGrant(
 export class AllocationTable {
   #allocators: ReadonlyMap<string, PoolAllocator> = new Map()
   #pools: ReadonlyMap<string, Pool> = new Map()
-  #assignments = new TombstoneMap<ServiceKey, ServiceAssignment>()
+  #assignments = new TombstoneMap<ServiceKey, MultiPoolAddressAssignment>()
 
   constructor(pools: ReadonlyMap<string, Pool>) {
     this.reconfigure(pools)
@@ -70,18 +73,18 @@ export class AllocationTable {
     return this.#pools
   }
 
-  handle(request: AllocationRequest): PoolResponse {
+  handle(request: AllocationRequest): PoolAllocationResponse {
     if (request.kind === "release") {
       this.release(request.key)
       return ok([])
     }
     const allocator = this.#allocators.get(request.pool)
     if (allocator === undefined) return err({ kind: "pool-unknown", pool: request.pool })
-    const response = handlePoolRequest(allocator, request)
+    const response = handlePoolAllocationRequest(allocator, request)
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
-    const after = applyGrant(before, request, response.value)
+    const after = applyPoolGrant(before, request, response.value)
     for (const pool of before?.byPool.keys() ?? [])
       if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
     this.#assignments.set(key, after)
@@ -89,7 +92,7 @@ export class AllocationTable {
   }
 
   /** Registers addresses that a Service already has. Skips addresses that are in no pool or conflict with another Service. */
-  adopt({ terms, addresses: all }: Assignment): void {
+  adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""
     for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {
       this.handle({ kind: "assign", pool, terms, addresses, otherPool })
@@ -103,7 +106,7 @@ export class AllocationTable {
     return this.#assignments.delete(key)
   }
 
-  getAssignment(key: ServiceKey): ServiceAssignment | undefined {
+  getAssignment(key: ServiceKey): MultiPoolAddressAssignment | undefined {
     return this.#assignments.get(key)
   }
 
@@ -125,7 +128,7 @@ export class AllocationTable {
       if ((groupByPool(this.#pools, assignment.addresses)?.size ?? 0) <= assignment.byPool.size) this.adopt(assignment)
   }
 
-  getCounters(): ReadonlyMap<string, PoolCounters> {
+  getCounters(): ReadonlyMap<string, PoolAddressCounts> {
     return new Map([...this.#allocators].map(([name, allocator]) => [name, allocator.getCounters()]))
   }
 }

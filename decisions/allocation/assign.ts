@@ -1,17 +1,17 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type AddressCandidate, compareCandidates } from "./address-candidate.ts"
-import type { AllocationRequest, PoolResponse } from "./allocation-table.ts"
+import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
+import { type AddressCandidate, compareAddressCandidates } from "./address-candidate.ts"
+import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
-import type { DecisionContext } from "./outcome.ts"
+import type { AllocationContext } from "./outcome.ts"
 import { groupByPool } from "./pool-index.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 
 /** An allocation decision as a generator. It yields each request for an address pool, and is resumed with the pool's response. */
-export type AllocationSteps<T> = Generator<AllocationRequest, T, PoolResponse>
+export type AllocationGenerator<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
 export interface AddressGrant {
@@ -20,10 +20,10 @@ export interface AddressGrant {
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type GrantResult = Result<AddressGrant, AllocationRefusal>
+export type AddressGrantResult = Result<AddressGrant, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
-export function findPools(
+export function groupByPermittedPool(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   addresses: readonly Ip[],
@@ -40,10 +40,10 @@ export function findPools(
 
 /** Assigns exactly these addresses: all of them, or none. */
 export function* assignAddresses(
-  { service, terms, pools }: DecisionContext,
+  { service, terms, pools }: AllocationContext,
   addresses: readonly Ip[],
-): AllocationSteps<GrantResult> {
-  const byPool = findPools(service, pools, addresses)
+): AllocationGenerator<AddressGrantResult> {
+  const byPool = groupByPermittedPool(service, pools, addresses)
   if (!byPool.ok) return byPool
   const parts = [...byPool.value].map(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
@@ -69,22 +69,22 @@ export function* assignAddresses(
 /**
  * Returns the reserved addresses that an exhausted pool offers as a last resort. The result has one list of addresses, or none.
  */
-export const listFallbackCandidates = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
+export const listReservedAddressOffers = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
  * Assigns reserved addresses as a last resort. The Service also keeps the addresses in `keep`. Each offer has one address per IP
  * family, and offers are compared by their least suitable address. Returns undefined if there are no offers.
  */
-export function* assignFallback(
-  context: DecisionContext,
+export function* assignReservedAddresses(
+  context: AllocationContext,
   offers: readonly (readonly AddressCandidate[])[],
   keep: readonly Ip[] = [],
-): AllocationSteps<GrantResult | undefined> {
+): AllocationGenerator<AddressGrantResult | undefined> {
   const { key } = context.service
   const findWorst = (offer: readonly AddressCandidate[]) =>
-    offer.toSorted((a, b) => compareCandidates(key, a, b)).at(-1) ?? {}
-  const [best] = offers.toSorted((a, b) => compareCandidates(key, findWorst(a), findWorst(b)))
+    offer.toSorted((a, b) => compareAddressCandidates(key, a, b)).at(-1) ?? {}
+  const [best] = offers.toSorted((a, b) => compareAddressCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
   const granted = yield* assignAddresses(context, [...keep, ...best.map(({ address }) => address)])
   for (const { address, retention, knownUse } of granted.ok ? best : []) {
@@ -100,17 +100,17 @@ export function* assignFallback(
  * retained for a Service or used elsewhere is assigned only if the pools have no free one.
  */
 export function* assignFromPool(
-  context: DecisionContext,
+  context: AllocationContext,
   names: readonly string[],
-  families: readonly Family[],
+  families: readonly IpFamily[],
   keep: readonly Ip[] = [],
-): AllocationSteps<GrantResult> {
+): AllocationGenerator<AddressGrantResult> {
   const { terms } = context
   const [only] = names
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignFallback(context, listFallbackCandidates(response.error), keep)) ?? response
+    return (yield* assignReservedAddresses(context, listReservedAddressOffers(response.error), keep)) ?? response
   }
   const offer: AddressCandidate[] = []
   for (const family of families) {
@@ -121,11 +121,11 @@ export function* assignFromPool(
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listFallbackCandidates(response.error).flat())
+      candidates.push(...listReservedAddressOffers(response.error).flat())
     }
-    offer.push(...candidates.sort((a, b) => compareCandidates(terms.key, a, b)).slice(0, 1))
+    offer.push(...candidates.sort((a, b) => compareAddressCandidates(terms.key, a, b)).slice(0, 1))
   }
-  const granted = yield* assignFallback(context, offer.length === families.length ? [offer] : [], keep)
+  const granted = yield* assignReservedAddresses(context, offer.length === families.length ? [offer] : [], keep)
   const free = offer.map(({ address }) => getIpFamily(address))
   return granted ?? err({ kind: "pool-exhausted", pool: names.join(","), wanted: families, free })
 }
@@ -134,10 +134,10 @@ export function* assignFromPool(
  * Runs an allocation of new addresses, and makes the pools enforce their annotations `troupe.dev/exclude` and
  * `troupe.dev/probe-before-assign`. If an address must be probed first, the allocation stops instead of trying another pool.
  */
-export function* withConflictChecks<T>(
-  { service, pools, hints }: DecisionContext,
-  steps: AllocationSteps<Result<T, AllocationRefusal>>,
-): AllocationSteps<Result<T, AllocationRefusal>> {
+export function* withAddressConflictChecks<T>(
+  { service, pools, hints }: AllocationContext,
+  steps: AllocationGenerator<Result<T, AllocationRefusal>>,
+): AllocationGenerator<Result<T, AllocationRefusal>> {
   let step = steps.next()
   while (step.done !== true) {
     let request = step.value

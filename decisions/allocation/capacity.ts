@@ -1,18 +1,18 @@
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { Family } from "../../protocols/ip.ts"
+import type { IpFamily } from "../../protocols/ip.ts"
 
 const int64Max = (1n << 63n) - 1n
 
 /** Consecutive addresses as numbers. Both ends are included. */
 export interface AddressRange {
-  readonly family: Family
+  readonly family: IpFamily
   readonly first: bigint
   readonly last: bigint
 }
 
 /** Returns true for an IPv4 address that ends in .0 or .255, which `avoidBuggyIPs` skips. */
-export const isBuggyAddress = (number: bigint, family: Family): boolean => {
+export const isIpv4EndingIn0Or255 = (number: bigint, family: IpFamily): boolean => {
   const octet = number & 0xffn
   return family === "ipv4" && (octet === 0n || octet === 255n)
 }
@@ -36,7 +36,7 @@ export function listAssignableRanges({
 }
 
 /** Counts the assignable addresses by family. The count is capped at the int64 maximum, as in IPAddressPool's status. */
-export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<Family, bigint> {
+export function countPoolCapacity(pool: Pick<Pool, "blocks" | "excluded" | "avoidBuggyIPs">): Record<IpFamily, bigint> {
   const sum = { ipv4: 0n, ipv6: 0n }
   for (const { family, first, last } of listAssignableRanges(pool)) {
     sum[family] += last - first + 1n

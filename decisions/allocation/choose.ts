@@ -1,39 +1,39 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, getIpFamily, type Ip } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 import {
-  type AllocationSteps,
+  type AllocationGenerator,
   assignAddresses,
-  assignFallback,
-  listFallbackCandidates,
-  findPools,
+  assignReservedAddresses,
+  listReservedAddressOffers,
+  groupByPermittedPool,
   type AddressGrant,
-  type GrantResult,
+  type AddressGrantResult,
   assignFromPool,
 } from "./assign.ts"
 import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts"
-import { pickFirstPerFamily, getOtherFamily, getStackFamily } from "./families.ts"
-import type { DecisionContext } from "./outcome.ts"
+import { pickFirstPerFamily, getOtherFamily, getIpFamilyOrDualStack } from "./families.ts"
+import type { AllocationContext } from "./outcome.ts"
 import { findPool } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, IpFamilyOrDualStack } from "./reasons.ts"
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
 type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of families that a Service accepts, best first. */
-type FamilyOptions = readonly (readonly Family[])[]
+type FamilyOptions = readonly (readonly IpFamily[])[]
 
-const withMethod = (method: AssignmentMethod, result: GrantResult): Choice =>
+const withMethod = (method: AssignmentMethod, result: AddressGrantResult): Choice =>
   result.ok ? ok({ ...result.value, method }) : result
 
 /**
  * Chooses addresses for a Service that has none. In order of precedence: the requested addresses, its retained
  * addresses, addresses from the requested pool, addresses from any pool.
  */
-export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choice> {
+export function* chooseAddresses(context: AllocationContext): AllocationGenerator<Choice> {
   const { service, pools } = context
-  const family = getStackFamily(service.clusterIPs)
+  const family = getIpFamilyOrDualStack(service.clusterIPs)
   if (!family.ok) return family
   const requested = parseRequestedAddresses(service)
   if (!requested.ok) return requested
@@ -55,14 +55,14 @@ export function* chooseAddresses(context: DecisionContext): AllocationSteps<Choi
 }
 
 function* assignRequested(
-  context: DecisionContext,
+  context: AllocationContext,
   family: IpFamilyOrDualStack,
   addresses: readonly Ip[],
-): AllocationSteps<GrantResult> {
+): AllocationGenerator<AddressGrantResult> {
   const { service, pools } = context
-  const requestedFamily = getStackFamily(addresses)
+  const requestedFamily = getIpFamilyOrDualStack(addresses)
   if (!requestedFamily.ok || requestedFamily.value !== family) return err({ kind: "request-family", addresses })
-  const byPool = findPools(service, pools, addresses)
+  const byPool = groupByPermittedPool(service, pools, addresses)
   const names = getRequestedPools(service)
   if (byPool.ok && names.length > 0 && byPool.value.keys().some(({ name }) => !names.includes(name)))
     return err({ kind: "request-pool", addresses, pool: getRequestedPool(service) })
@@ -77,7 +77,7 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
   if (family !== "dual") return [[family]]
   if (ipFamilyPolicy === "RequireDualStack") return [["ipv4", "ipv6"]]
   if (ipFamilyPolicy !== "PreferDualStack") return [] // The API server rejects such a Service.
-  const primary: Family = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
+  const primary: IpFamily = ipFamilies[0] === "IPv6" ? "ipv6" : "ipv4"
   return [["ipv4", "ipv6"], [primary], [primary === "ipv4" ? "ipv6" : "ipv4"]]
 }
 
@@ -86,10 +86,10 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
  * get a new address from the same pool.
  */
 function* restoreRetained(
-  context: DecisionContext,
+  context: AllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationSteps<AddressGrant | undefined> {
+): AllocationGenerator<AddressGrant | undefined> {
   const { service, pools, hints, reasons } = context
   const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
   const usable = pickFirstPerFamily(
@@ -98,7 +98,7 @@ function* restoreRetained(
       const pool = findPool(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
-      // If the Service currently has this address, `keepAddresses` has already recorded why it cannot keep it.
+      // If the Service currently has this address, `keepCurrentAddresses` has already recorded why it cannot keep it.
       if (!parseCurrentAddresses(service).includes(address))
         reasons.push({ kind: "not-restored", address, cause: use ?? "in no pool that this Service can use" })
       return false
@@ -118,10 +118,10 @@ function* restoreRetained(
 }
 
 function* chooseFromPools(
-  context: DecisionContext,
+  context: AllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationSteps<GrantResult> {
+): AllocationGenerator<AddressGrantResult> {
   let firstRefusal: AllocationRefusal | undefined
   // In a requested pool, MetalLB tries IPv4 before IPv6 regardless of the primary family.
   for (const families of options.toSorted((a, b) => b.length - a.length || (a.includes("ipv4") ? -1 : 1))) {
@@ -139,11 +139,11 @@ function* chooseFromPools(
  * and then the unrestricted pools. In each group, a pool that has all wanted IP families wins, regardless of priority. If no
  * address is free, it takes the one that has been retained longest, and as a last resort one that is known to be used elsewhere.
  */
-function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): AllocationSteps<Choice> {
+function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions): AllocationGenerator<Choice> {
   const { service, terms, pools, reasons } = context
   const { pinned, open, skipped } = rankPools(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<string, { addresses: readonly AddressCandidate[]; families: readonly Family[] }>()
+  const offers = new Map<string, { addresses: readonly AddressCandidate[]; families: readonly IpFamily[] }>()
   let acceptable = options
   for (const tier of [pinned, open])
     for (const families of options)
@@ -155,7 +155,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, reasons: response.error })
-        const [addresses] = listFallbackCandidates(response.error)
+        const [addresses] = listReservedAddressOffers(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // Prefer addresses that are retained for other Services to giving a PreferDualStack Service fewer IP families.
@@ -164,7 +164,7 @@ function* chooseFromAnyPool(context: DecisionContext, options: FamilyOptions): A
       }
   const usable = [...offers.values()].filter(({ families }) => acceptable.includes(families))
   const candidates = usable.map(({ addresses }) => addresses)
-  const granted = yield* assignFallback(context, candidates)
+  const granted = yield* assignReservedAddresses(context, candidates)
   if (granted === undefined) return err({ kind: "none-available" })
   const isPinned = granted.ok && pinned.some(({ name }) => name === granted.value.pool)
   return withMethod(isPinned ? "pinned" : "automatic", granted)

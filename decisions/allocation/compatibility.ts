@@ -39,7 +39,7 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
   })
   return {
     pinned: usable
-      .filter((pool) => isPinnedTo(pool, service))
+      .filter((pool) => doesPoolSelectService(pool, service))
       .sort((a, b) => getPriorityRank(a) - getPriorityRank(b) || (a.name < b.name ? -1 : 1)),
     open: usable.filter(({ allocation }) => allocation === undefined),
     skipped,
@@ -49,14 +49,17 @@ export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePool
 /**
  * Returns true if the pool's `serviceAllocation` selects the Service explicitly. The pool must already pass `checkPoolAccess`.
  */
-export const isPinnedTo = ({ allocation }: Pool, { namespace }: Pick<ServiceIdentity, "namespace">): boolean =>
+export const doesPoolSelectService = (
+  { allocation }: Pool,
+  { namespace }: Pick<ServiceIdentity, "namespace">,
+): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
 /** Returns true if the pool can serve this Service without being requested. */
 export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
   checkPoolAccess(pool, service) === undefined &&
-  (pool.allocation === undefined || isPinnedTo(pool, service))
+  (pool.allocation === undefined || doesPoolSelectService(pool, service))
 
 /** Returns the sort key of a pool: lower positive priorities first; zero, unset and negative ones last. */
 function getPriorityRank({ allocation }: Pool): number {

@@ -2,8 +2,8 @@ import { apiGroup } from "../../common/api-group.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, parseIp } from "../../protocols/ip.ts"
-import { checkPoolAccess, isPinnedTo } from "./compatibility.ts"
+import { type IpFamily, parseIp } from "../../protocols/ip.ts"
+import { checkPoolAccess, doesPoolSelectService } from "./compatibility.ts"
 import { getOtherFamily } from "./families.ts"
 import {
   type AllocationReason,
@@ -13,7 +13,7 @@ import {
   type AllocationRefusal,
   assignmentMethodText,
 } from "./reasons.ts"
-import { canAddFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
+import { canAddSecondIpFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
 
 /** The type of the Service condition that explains its assignment, or why it has none. */
 export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
@@ -34,11 +34,11 @@ const ruleText: Readonly<Record<Rule, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
+export function findPoolAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
-  if (isPinnedTo(pool, service)) return "PinnedPool"
+  if (doesPoolSelectService(pool, service)) return "PinnedPool"
   return pool.allocation === undefined ? "AutomaticPool" : "KeptAddress"
 }
 
@@ -82,10 +82,10 @@ export function needsConditionWrite(
 }
 
 function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress: readonly string[]): ServiceCondition {
-  const rule = findAssignmentRule(service, pool)
+  const rule = findPoolAssignmentRule(service, pool)
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
-    canAddFamily(service, ingress) && address !== undefined
+    canAddSecondIpFamily(service, ingress) && address !== undefined
       ? `; ${describeShortage(pool, getOtherFamily(address))}`
       : ""
   return {
@@ -95,7 +95,7 @@ function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress
   }
 }
 
-const describeShortage = (pool: Pool | undefined, family: Family): string =>
+const describeShortage = (pool: Pool | undefined, family: IpFamily): string =>
   pool?.blocks.some((block) => block.family === family)
     ? `no free ${ipFamilyNames[family]} address`
     : `no ${ipFamilyNames[family]} range`

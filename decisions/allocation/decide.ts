@@ -4,20 +4,20 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
 import { getOtherFamily } from "./families.ts"
-import { keepAddresses } from "./keep.ts"
+import { keepCurrentAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
   type AllocationResult,
-  buildVerdict,
-  type DecisionContext,
+  buildAllocationVerdict,
+  type AllocationContext,
   addNormalEvent,
   addWarningEvent,
   addAddressInUseReasons,
 } from "./outcome.ts"
-import type { Assignment } from "./pool-allocator.ts"
+import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
-import { canAddFamily, getRequestedPools, getSharingConstraints } from "./request.ts"
-import { type AllocationSteps, type AddressGrant, assignFromPool, withConflictChecks } from "./assign.ts"
+import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
+import { type AllocationGenerator, type AddressGrant, assignFromPool, withAddressConflictChecks } from "./assign.ts"
 import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -42,9 +42,9 @@ export function* reconcileAllocation(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
   hints: AllocationHints,
-): AllocationSteps<AllocationVerdict> {
-  const terms = getSharingConstraints(service)
-  const context: DecisionContext = { service, terms, pools, hints, reasons: [], events: [] }
+): AllocationGenerator<AllocationVerdict> {
+  const terms = getAddressSharingConstraints(service)
+  const context: AllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
   const unservable = checkPreconditions(service, pools)
   if (unservable !== undefined) {
     context.reasons.push(unservable)
@@ -54,13 +54,13 @@ export function* reconcileAllocation(
     }
     yield { kind: "release", key: service.key }
     const state = unservable.kind === "not-a-load-balancer" ? "not-wanted" : "waiting"
-    return buildVerdict(context, { state, ingress: [], isWaitingForRelease: false })
+    return buildAllocationVerdict(context, { state, ingress: [], isWaitingForRelease: false })
   }
-  const kept = yield* keepAddresses(context)
-  if (kept.kind === "settled") return buildVerdict(context, kept.conclusion)
-  if (kept.kind === "holds") return buildVerdict(context, yield* addFamily(context, kept))
+  const kept = yield* keepCurrentAddresses(context)
+  if (kept.kind === "settled") return buildAllocationVerdict(context, kept.conclusion)
+  if (kept.kind === "holds") return buildAllocationVerdict(context, yield* addFamily(context, kept))
   yield { kind: "release", key: service.key }
-  return buildVerdict(context, yield* allocate(context))
+  return buildAllocationVerdict(context, yield* allocate(context))
 }
 
 type Unservable = Extract<
@@ -79,9 +79,9 @@ function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Po
   return undefined
 }
 
-function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> {
+function* allocate(context: AllocationContext): AllocationGenerator<AllocationResult> {
   const { service, reasons } = context
-  const chosen = yield* withConflictChecks(context, chooseAddresses(context))
+  const chosen = yield* withAddressConflictChecks(context, chooseAddresses(context))
   if (!chosen.ok) {
     reasons.push({ kind: "not-assigned", refusal: chosen.error })
     const text = `Failed to allocate IP for ${quoteGoString(service.key)}: ${describeAllocationRefusal(chosen.error)}`
@@ -94,15 +94,18 @@ function* allocate(context: DecisionContext): AllocationSteps<AllocationResult> 
   addSkippedProbes(context, addresses)
   addNormalEvent(context, "IPAllocated", `Assigned IP ${quoteGoList(addresses)}`)
   // Add the second IP family at once, because one reconcile must reach the final state. MetalLB adds it in the next reconcile.
-  if (canAddFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
+  if (canAddSecondIpFamily(service, addresses)) return yield* addFamily(context, { addresses, pool })
   return { state: "assigned", ingress: addresses, pool, isWaitingForRelease: false }
 }
 
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
-function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant): AllocationSteps<AllocationResult> {
+function* addFamily(
+  context: AllocationContext,
+  { addresses, pool }: AddressGrant,
+): AllocationGenerator<AllocationResult> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
-  const grown = yield* withConflictChecks(
+  const grown = yield* withAddressConflictChecks(
     context,
     assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
   )
@@ -119,7 +122,7 @@ function* addFamily(context: DecisionContext, { addresses, pool }: AddressGrant)
   return { state: "assigned", ingress, pool: grown.value.pool, isWaitingForRelease: false }
 }
 
-function addSkippedProbes({ pools, hints: { probing }, reasons }: DecisionContext, addresses: readonly Ip[]): void {
+function addSkippedProbes({ pools, hints: { probing }, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   if (probing === "required") return
   for (const address of addresses)
     if (findPool(pools, [address])?.probeBeforeAssign)
@@ -133,7 +136,7 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
 /**
  * Returns true if the Service gave up an address or port, or changed its sharing key or selector. Waiting Services may then fit.
  */
-export function releasesAddress(before: Assignment | undefined, after: Assignment | undefined): boolean {
+export function releasesAddress(before: AddressAssignment | undefined, after: AddressAssignment | undefined): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
   const hasLostAny = (old: readonly string[], now: readonly string[]) => old.some((text) => !now.includes(text))

@@ -1,10 +1,10 @@
 import type { ServiceFacts } from "../../config/facts.ts"
-import { type Family, getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { IpFamilyError, IpFamilyOrDualStack } from "./reasons.ts"
 
 /** Returns the family of one address, or `dual` for an IPv4 and an IPv6 address. Any other list is an error. */
-export function getStackFamily(addresses: readonly string[]): Result<IpFamilyOrDualStack, IpFamilyError> {
+export function getIpFamilyOrDualStack(addresses: readonly string[]): Result<IpFamilyOrDualStack, IpFamilyError> {
   const [a, b] = addresses
   if (a === undefined || addresses.length > 2) return err({ kind: "addresses-count", addresses })
   const families = addresses.map((text) => parseIp(text)).map((ip) => ip && getIpFamily(ip))
@@ -15,7 +15,7 @@ export function getStackFamily(addresses: readonly string[]): Result<IpFamilyOrD
 }
 
 /** Returns `ipv6` for an IPv4 address, and vice versa. */
-export const getOtherFamily = (ip: Ip): Family => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
+export const getOtherFamily = (ip: Ip): IpFamily => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
 
 /** Compares two lists of distinct addresses, ignoring their order. */
 export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>

@@ -1,10 +1,10 @@
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
-import { type AllocationSteps, assignAddresses } from "./assign.ts"
-import { prefersDualStack, hasSameAddresses, getStackFamily } from "./families.ts"
+import { type AllocationGenerator, assignAddresses } from "./assign.ts"
+import { prefersDualStack, hasSameAddresses, getIpFamilyOrDualStack } from "./families.ts"
 import {
   type AllocationResult,
-  type DecisionContext,
+  type AllocationContext,
   addNormalEvent,
   getStatusAddresses,
   addWarningEvent,
@@ -13,7 +13,7 @@ import {
 import { describeAllocationRefusal, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
   requestsOneOfDualStackPair,
-  canAddFamily,
+  canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
   getRequestedPools,
@@ -30,11 +30,11 @@ export type KeepAddressesResult =
   | { readonly kind: "settled"; readonly conclusion: AllocationResult }
 
 /** Decides whether the Service keeps the addresses in its status. */
-export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAddressesResult> {
+export function* keepCurrentAddresses(context: AllocationContext): AllocationGenerator<KeepAddressesResult> {
   const { service, reasons } = context
   const present = getStatusAddresses(service)
   if (present.length === 0) return { kind: "needs" }
-  const wanted = getStackFamily(service.clusterIPs)
+  const wanted = getIpFamilyOrDualStack(service.clusterIPs)
   const current = matchFamilies(context, present, wanted.ok ? wanted.value : undefined)
   if (!wanted.ok) {
     addUnknownFamily(context, wanted.error)
@@ -71,12 +71,12 @@ export function* keepAddresses(context: DecisionContext): AllocationSteps<KeepAd
   }
   reasons.push({ kind: "kept", addresses: current, pool })
   addAddressInUseReasons(context, current)
-  if (canAddFamily(service, current)) return { kind: "holds", addresses: current, pool }
+  if (canAddSecondIpFamily(service, current)) return { kind: "holds", addresses: current, pool }
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
 /** Requests the Service's current addresses again. Returns the pool's name, or undefined if it cannot keep them. */
-function* readopt(context: DecisionContext, addresses: readonly Ip[]): AllocationSteps<string | undefined> {
+function* readopt(context: AllocationContext, addresses: readonly Ip[]): AllocationGenerator<string | undefined> {
   const { service, reasons } = context
   const kept = yield* assignAddresses(context, addresses)
   if (kept.ok) return kept.value.pool
@@ -90,12 +90,12 @@ const settle = (conclusion: AllocationResult): KeepAddressesResult => ({ kind: "
 
 /** Returns the current addresses if they match the Service's IP families. */
 function matchFamilies(
-  context: DecisionContext,
+  context: AllocationContext,
   present: readonly string[],
   wanted: IpFamilyOrDualStack | undefined,
 ): readonly Ip[] | undefined {
   const { service, reasons } = context
-  const family = getStackFamily(present)
+  const family = getIpFamilyOrDualStack(present)
   if (!family.ok) {
     reasons.push({ kind: "current-family-unknown", error: family.error })
     const text = `Failed to retrieve LBIPs IPFamily for ${quoteGoList(present)}`
@@ -108,7 +108,7 @@ function matchFamilies(
   return undefined
 }
 
-function addUnknownFamily(context: DecisionContext, error: IpFamilyError): void {
+function addUnknownFamily(context: AllocationContext, error: IpFamilyError): void {
   context.reasons.push({ kind: "service-family-unknown", error })
   const { clusterIPs } = context.service
   const text = `Failed to retrieve ClusterIPs IPFamily for ${quoteGoList(clusterIPs)} ${clusterIPs[0] ?? ""}`

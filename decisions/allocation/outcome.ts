@@ -3,9 +3,9 @@ import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
-import type { SharingConstraints } from "./pool-allocator.ts"
+import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
-import { deprecatedAnnotationPrefix, poolAnnotation } from "./request.ts"
+import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
 import type { AllocationHints } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
@@ -14,7 +14,7 @@ export interface AllocationOutcome extends AllocationResult {
   readonly annotations: Readonly<Record<string, string | undefined>>
   /** The desired `AddressAssigned` condition. Undefined removes it. */
   readonly condition: ServiceCondition | undefined
-  readonly events: readonly PendingEvent[]
+  readonly events: readonly PendingServiceEvent[]
   /** True if the Service must be updated. Events are sent only in this case. */
   readonly hasChanged: boolean
 }
@@ -38,7 +38,7 @@ export interface AllocationResult {
 }
 
 /** A Kubernetes Event without its involved object. */
-export interface PendingEvent {
+export interface PendingServiceEvent {
   readonly type: "Normal" | "Warning"
   readonly reason: string
   readonly message: string
@@ -48,27 +48,27 @@ export interface PendingEvent {
 export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
 /** The inputs of one allocation decision, and the reasons and Kubernetes Events collected so far. */
-export interface DecisionContext {
+export interface AllocationContext {
   readonly service: ServiceFacts
-  readonly terms: SharingConstraints
+  readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, Pool>
   readonly hints: AllocationHints
   readonly reasons: AllocationReason[]
-  readonly events: PendingEvent[]
+  readonly events: PendingServiceEvent[]
 }
 
 /** Adds an Event of type Warning, which is sent only if the decision changes the Service. */
-export function addWarningEvent(context: DecisionContext, reason: string, message: string): void {
+export function addWarningEvent(context: AllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Warning", reason, message })
 }
 
 /** Adds an Event of type Normal, which is sent only if the decision changes the Service. */
-export function addNormalEvent(context: DecisionContext, reason: string, message: string): void {
+export function addNormalEvent(context: AllocationContext, reason: string, message: string): void {
   context.events.push({ type: "Normal", reason, message })
 }
 
 /** Adds a reason for each of these addresses that is also in use elsewhere. */
-export function addAddressInUseReasons({ hints, reasons }: DecisionContext, addresses: readonly Ip[]): void {
+export function addAddressInUseReasons({ hints, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   for (const address of addresses) {
     const use = hints.knownUses?.get(address)
     if (use !== undefined) reasons.push({ kind: "address-in-use", address, use })
@@ -83,8 +83,8 @@ export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[]
  * Builds the final allocation decision, with its annotations, condition and Events. To detect a status change, it compares only
  * the IP addresses, because the API server adds other fields.
  */
-export function buildVerdict(
-  { service, pools, reasons, events }: DecisionContext,
+export function buildAllocationVerdict(
+  { service, pools, reasons, events }: AllocationContext,
   conclusion: AllocationResult,
 ): AllocationVerdict {
   const { ingress, pool } = conclusion
@@ -92,7 +92,8 @@ export function buildVerdict(
   const present = getStatusAddresses(service)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
-  if (!isUntouched && service.annotations[poolAnnotation] !== pool) annotations[poolAnnotation] = pool
+  if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)
+    annotations[allocatedFromPoolAnnotation] = pool
   const condition = buildAddressCondition(service, pools, reasons, conclusion)
   const hasChanged =
     hasMoved ||
@@ -112,14 +113,14 @@ export function buildVerdict(
   }
 }
 
-function toWarningEvents(reason: AllocationReason): readonly PendingEvent[] {
+function toWarningEvents(reason: AllocationReason): readonly PendingServiceEvent[] {
   if (reason.kind === "address-in-use")
     return [{ type: "Warning", reason: "AddressInUse", message: describeAllocationReason(reason) }]
   if (reason.kind !== "not-probed" || reason.cause !== "timed-out") return []
   return [{ type: "Warning", reason: "AddressNotProbed", message: describeAllocationReason(reason) }]
 }
 
-const buildDeprecationEvents = ({ annotations }: ServiceFacts): readonly PendingEvent[] =>
+const buildDeprecationEvents = ({ annotations }: ServiceFacts): readonly PendingServiceEvent[] =>
   Object.keys(annotations)
     .filter((key) => key.startsWith(deprecatedAnnotationPrefix))
     .map((key) => ({

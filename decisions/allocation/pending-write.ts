@@ -3,10 +3,10 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import { addressAssignedConditionType, needsConditionWrite } from "./condition.ts"
 import type { AllocationOutcome } from "./outcome.ts"
-import { poolAnnotation } from "./request.ts"
+import { allocatedFromPoolAnnotation } from "./request.ts"
 
 /** A write to a Service's status that the watch has not shown yet. Allocation decisions assume that it has been applied. */
-export interface PendingWrite {
+export interface PendingStatusWrite {
   readonly uid: string
   readonly desired: DesiredServiceStatus
   /** True once the API server has accepted the write. */
@@ -28,7 +28,7 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
  * Returns true if the watched Service (`facts`) does not reflect the status write yet. Once the write has succeeded, any unknown
  * resource version reflects it. Until then, a new resource version with the old status means that some other field changed.
  */
-export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts): boolean {
+export function isWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
   return (
@@ -37,7 +37,7 @@ export function isWritePending(pendingWrite: PendingWrite, facts: ServiceFacts):
 }
 
 /** Returns the Service as it will be after the write. */
-export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingWrite, "desired">): ServiceFacts {
+export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingStatusWrite, "desired">): ServiceFacts {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
     ...facts,
@@ -48,8 +48,10 @@ export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<Pending
 }
 
 /** Returns true if this version of the Service is known to be older than the pending status write. */
-export const predatesWrite = (pendingWrite: PendingWrite | undefined, facts: ServiceFacts): boolean =>
-  pendingWrite?.basedOn.includes(facts.resourceVersion) === true
+export const isVersionBeforePendingWrite = (
+  pendingWrite: PendingStatusWrite | undefined,
+  facts: ServiceFacts,
+): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
 /**
  * Returns the status to write for an allocation outcome, or undefined if the Service already has it. `facts` is the Service as
@@ -62,15 +64,21 @@ export function buildDesiredStatus(
   outcome: AllocationOutcome,
   isStale: boolean,
 ): DesiredServiceStatus | undefined {
-  const hasDecidedPool = Object.hasOwn(outcome.annotations, poolAnnotation)
-  const pool = hasDecidedPool ? outcome.annotations[poolAnnotation] : effective.annotations[poolAnnotation]
+  const hasDecidedPool = Object.hasOwn(outcome.annotations, allocatedFromPoolAnnotation)
+  const pool = hasDecidedPool
+    ? outcome.annotations[allocatedFromPoolAnnotation]
+    : effective.annotations[allocatedFromPoolAnnotation]
   const { ingress, condition, isWaitingForRelease } = outcome
   const isUnchanged =
-    pool === facts.annotations[poolAnnotation] &&
+    pool === facts.annotations[allocatedFromPoolAnnotation] &&
     isDeepStrictEqual(getIngressIps(facts), ingress) &&
     !needsConditionWrite(facts, condition, isWaitingForRelease)
   if (isUnchanged && !isStale) return undefined
-  return { ingress, annotations: { [poolAnnotation]: pool }, conditions: { [addressAssignedConditionType]: condition } }
+  return {
+    ingress,
+    annotations: { [allocatedFromPoolAnnotation]: pool },
+    conditions: { [addressAssignedConditionType]: condition },
+  }
 }
 
 /** The desired status and annotations of a Service. See `ServiceStatusWrite` for the fields. */

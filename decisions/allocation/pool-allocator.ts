@@ -1,16 +1,16 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type Family, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type AddressCandidate, compareCandidates, type PoolReservations } from "./address-candidate.ts"
-import { countPoolCapacity, isBuggyAddress, type AddressRange, listAssignableRanges } from "./capacity.ts"
+import { type AddressCandidate, compareAddressCandidates, type PoolReservations } from "./address-candidate.ts"
+import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
 import { TombstoneMap } from "./tombstone-map.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The properties that determine whether Services can share an address. */
-export interface SharingConstraints {
+export interface AddressSharingConstraints {
   readonly key: ServiceKey
   /** The Service's ports, such as `TCP/80`. */
   readonly ports: readonly string[]
@@ -21,25 +21,25 @@ export interface SharingConstraints {
 }
 
 /** The addresses that are assigned to a Service, and the constraints under which other Services can share them. */
-export interface Assignment {
-  readonly terms: SharingConstraints
+export interface AddressAssignment {
+  readonly terms: AddressSharingConstraints
   readonly addresses: readonly Ip[]
 }
 
 /** Address counts by family. A shared address counts once. */
-export interface PoolCounters {
-  readonly assigned: Readonly<Record<Family, bigint>>
-  readonly available: Readonly<Record<Family, bigint>>
+export interface PoolAddressCounts {
+  readonly assigned: Readonly<Record<IpFamily, bigint>>
+  readonly available: Readonly<Record<IpFamily, bigint>>
 }
 
 interface AddressUsers {
   sharing: string
   backend: string
-  sharers: readonly SharingConstraints[]
+  sharers: readonly AddressSharingConstraints[]
 }
 
 /** Options of a request that a pool assign addresses. */
-export interface AssignOptions {
+export interface PoolAssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean
   /**
@@ -56,11 +56,11 @@ interface Block extends AddressRange {
 /** Tracks and assigns the addresses of one pool. */
 export class PoolAllocator {
   readonly pool: Pool
-  readonly #available: Record<Family, bigint>
+  readonly #available: Record<IpFamily, bigint>
   readonly #reservations = new TombstoneMap<Ip, AddressCandidate>()
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
-  readonly #assignments = new TombstoneMap<ServiceKey, Assignment>()
+  readonly #assignments = new TombstoneMap<ServiceKey, AddressAssignment>()
   /** The assigned addresses that more Services can share, indexed by `allow-shared-ip` value and Pod selector. */
   readonly #shared = new TombstoneMap<string, Set<Ip>>()
   readonly #assigned = { ipv4: 0n, ipv6: 0n }
@@ -69,16 +69,16 @@ export class PoolAllocator {
     this.pool = pool
     this.#available = countPoolCapacity(pool)
     this.#blocks = listAssignableRanges(pool).map((block) => {
-      const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isBuggyAddress(number, block.family))
+      const isUsable = (number: bigint) => !(pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, block.family))
       return { ...block, space: new FreeAddressIndex(block.first, block.last, isUsable) }
     })
   }
 
-  get assignments(): Pick<TombstoneMap<ServiceKey, Assignment>, "get" | "values"> {
+  get assignments(): Pick<TombstoneMap<ServiceKey, AddressAssignment>, "get" | "values"> {
     return this.#assignments
   }
 
-  getCounters(): PoolCounters {
+  getCounters(): PoolAddressCounts {
     return { assigned: { ...this.#assigned }, available: { ...this.#available } }
   }
 
@@ -93,9 +93,9 @@ export class PoolAllocator {
 
   /** Assigns exactly `addresses` to the Service, in place of those that it has in this pool. If refused, nothing changes. */
   assign(
-    terms: SharingConstraints,
+    terms: AddressSharingConstraints,
     addresses: readonly Ip[],
-    { dryRun, checkNew }: AssignOptions = {},
+    { dryRun, checkNew }: PoolAssignOptions = {},
   ): Result<readonly Ip[], AllocationRefusal> {
     if (!addresses.every((address) => this.#has(address))) return err({ kind: "not-in-a-pool", addresses })
     for (const address of addresses) {
@@ -113,10 +113,10 @@ export class PoolAllocator {
    * in `keep`. If only reserved addresses are left, the request is refused, and the refusal lists the best of them in `fallback`.
    */
   take(
-    terms: SharingConstraints,
-    families: readonly Family[],
+    terms: AddressSharingConstraints,
+    families: readonly IpFamily[],
     keep: readonly Ip[] = [],
-    options: AssignOptions = {},
+    options: PoolAssignOptions = {},
   ): Result<readonly Ip[], AllocationRefusal> {
     const before = this.#assignments.get(terms.key)
     this.release(terms.key) // The search treats the Service's own addresses as free.
@@ -126,7 +126,7 @@ export class PoolAllocator {
     return refusal === undefined ? this.assign(terms, [...keep, ...found], options) : err(refusal)
   }
 
-  #buildExhaustedRefusal(terms: SharingConstraints, wanted: readonly Family[]): AllocationRefusal {
+  #buildExhaustedRefusal(terms: AddressSharingConstraints, wanted: readonly IpFamily[]): AllocationRefusal {
     const best = { ipv4: this.#findBestCandidate(terms, "ipv4"), ipv6: this.#findBestCandidate(terms, "ipv6") }
     const free = (["ipv4", "ipv6"] as const).filter((family) => best[family] !== undefined)
     const fallback = wanted.flatMap((family) => best[family] ?? [])
@@ -134,7 +134,7 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #findBestCandidate(terms: SharingConstraints, family: Family): AddressCandidate | undefined {
+  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): AddressCandidate | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
     let best: AddressCandidate | undefined
@@ -142,7 +142,7 @@ export class PoolAllocator {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue
       const order =
-        best && (compareCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
+        best && (compareAddressCandidates(terms.key, candidate, best) || ipToNumber(address) - ipToNumber(best.address))
       if ((order ?? -1) < 0 && !this.#checkSharing(terms, address) && this.#findBlock(address, ipToNumber(address)))
         best = candidate
     }
@@ -151,7 +151,7 @@ export class PoolAllocator {
 
   #checkNew(
     address: Ip,
-    { except, requireProbe }: NonNullable<AssignOptions["checkNew"]>,
+    { except, requireProbe }: NonNullable<PoolAssignOptions["checkNew"]>,
   ): AllocationRefusal | undefined {
     if (except.includes(address)) return undefined
     if (this.pool.excluded?.some((prefix) => prefixContains(prefix, address)))
@@ -182,7 +182,7 @@ export class PoolAllocator {
     return true
   }
 
-  #record(terms: SharingConstraints, addresses: readonly Ip[]): void {
+  #record(terms: AddressSharingConstraints, addresses: readonly Ip[]): void {
     this.#assignments.set(terms.key, { terms, addresses })
     for (const address of addresses) {
       const used = this.#used.get(address) ?? this.#occupy(address)
@@ -214,7 +214,7 @@ export class PoolAllocator {
   #reindex(
     address: Ip,
     used: AddressUsers,
-    { sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">,
+    { sharing, backend }: Pick<AddressSharingConstraints, "sharing" | "backend">,
   ): void {
     if (used.sharing !== "") {
       const terms = getTermsKey(used)
@@ -229,7 +229,7 @@ export class PoolAllocator {
     this.#shared.set(terms, (this.#shared.get(terms) ?? new Set<Ip>()).add(address))
   }
 
-  #checkSharing(terms: SharingConstraints, address: Ip): AllocationRefusal | undefined {
+  #checkSharing(terms: AddressSharingConstraints, address: Ip): AllocationRefusal | undefined {
     const used = this.#used.get(address)
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
@@ -244,7 +244,7 @@ export class PoolAllocator {
     return undefined
   }
 
-  #findLowest(terms: SharingConstraints, family: Family): Ip | undefined {
+  #findLowest(terms: AddressSharingConstraints, family: IpFamily): Ip | undefined {
     const sharable = terms.sharing === "" ? undefined : this.#shared.get(getTermsKey(terms))
     for (const block of this.#blocks) {
       if (block.family !== family) continue
@@ -262,7 +262,7 @@ export class PoolAllocator {
 
   #has(address: Ip): boolean {
     const number = ipToNumber(address)
-    if (this.pool.avoidBuggyIPs && isBuggyAddress(number, getIpFamily(address))) return false
+    if (this.pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, getIpFamily(address))) return false
     return (
       this.#findBlock(address, number) !== undefined || this.pool.blocks.some((block) => prefixContains(block, address))
     )
@@ -274,5 +274,5 @@ export class PoolAllocator {
   }
 }
 
-const getTermsKey = ({ sharing, backend }: Pick<SharingConstraints, "sharing" | "backend">): string =>
+const getTermsKey = ({ sharing, backend }: Pick<AddressSharingConstraints, "sharing" | "backend">): string =>
   JSON.stringify([sharing, backend])

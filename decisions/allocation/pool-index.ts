@@ -1,8 +1,8 @@
 import { memoize } from "../../common/collections.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import { type Family, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
-import { isBuggyAddress } from "./capacity.ts"
+import { type IpFamily, getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
+import { isIpv4EndingIn0Or255 } from "./capacity.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
@@ -14,7 +14,7 @@ interface Range {
 
 /** Returns the sorted ranges of all pools. The result is cached, because a map of pools is immutable. */
 const getIndex = memoize((pools: Pools) => {
-  const index: Record<Family, Range[]> = { ipv4: [], ipv6: [] }
+  const index: Record<IpFamily, Range[]> = { ipv4: [], ipv6: [] }
   for (const pool of pools.values())
     for (const block of pool.blocks) index[block.family].push({ ...getPrefixBounds(block), pool })
   for (const ranges of Object.values(index)) ranges.sort((a, b) => (a.first < b.first ? -1 : 1))
@@ -51,5 +51,5 @@ function findOwner(pools: Pools, address: Ip): Pool | undefined {
   }
   const range = ranges[low - 1]
   if (range === undefined || number > range.last) return undefined
-  return range.pool.avoidBuggyIPs && isBuggyAddress(number, family) ? undefined : range.pool
+  return range.pool.avoidBuggyIPs && isIpv4EndingIn0Or255(number, family) ? undefined : range.pool
 }

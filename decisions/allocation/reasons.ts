@@ -2,7 +2,7 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocation } from "../../config/snapshot.ts"
-import type { Family, Ip } from "../../protocols/ip.ts"
+import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { AddressCandidate } from "./address-candidate.ts"
 
@@ -33,8 +33,8 @@ export type AllocationRefusal =
   | {
       readonly kind: "pool-exhausted"
       readonly pool: string
-      readonly wanted: readonly Family[]
-      readonly free: readonly Family[]
+      readonly wanted: readonly IpFamily[]
+      readonly free: readonly IpFamily[]
       /** The reserved addresses, one for each wanted IP family, that the pool could assign as a last resort. */
       readonly fallback?: readonly AddressCandidate[]
     }
@@ -97,7 +97,7 @@ export type AllocationReason =
   | { readonly kind: "not-assigned"; readonly refusal: AllocationRefusal }
 
 /** The IP family of a single-stack Service, or `dual`. */
-export type IpFamilyOrDualStack = Family | "dual"
+export type IpFamilyOrDualStack = IpFamily | "dual"
 /** How an address was chosen, in order of precedence. `pinned`: the pool's serviceAllocation selects this Service. */
 export type AssignmentMethod =
   | "requested-addresses"
@@ -180,7 +180,7 @@ function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { 
 }
 
 /** Formats MetalLB's error for an exhausted pool. It names the missing IP family, unless the pool has no free address at all. */
-function describeExhausted(pool: string, wanted: readonly Family[], free: readonly Family[]): string {
+function describeExhausted(pool: string, wanted: readonly IpFamily[], free: readonly IpFamily[]): string {
   if (free.length === 0) return `no available IPs in pool ${pool}`
   const [only] = wanted
   const family = wanted.length === 1 && only !== undefined ? ipFamilyNames[only] : "dual"
@@ -257,7 +257,7 @@ export const describeRetentionAndConflicts = (reasons: readonly AllocationReason
   })
 
 /** Returns the address that must be probed before the decision can be completed, if any. */
-export function findPendingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
+export function findAddressAwaitingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
   for (const reason of reasons)
     if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address
   return undefined

@@ -1,16 +1,16 @@
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { getValidRequestedAddresses } from "./request.ts"
-import type { RetentionTable } from "./retention-table.ts"
+import type { AddressRetentionTable } from "./retention-table.ts"
 
 /**
  * Services that wait to be reconciled. Those that request an address come first, then those that have a retained
  * address, then all others. Within each class the order is first in, first out.
  */
-export class ReconcileQueue {
+export class ServiceReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const
-  readonly #retention: RetentionTable
+  readonly #retention: AddressRetentionTable
 
-  constructor(retention: RetentionTable) {
+  constructor(retention: AddressRetentionTable) {
     this.#retention = retention
   }
 

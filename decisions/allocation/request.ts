@@ -1,12 +1,12 @@
 import type { ServiceFacts } from "../../config/facts.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { prefersDualStack, getStackFamily } from "./families.ts"
-import type { SharingConstraints } from "./pool-allocator.ts"
+import { prefersDualStack, getIpFamilyOrDualStack } from "./families.ts"
+import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import type { AddressRequestError } from "./reasons.ts"
 
 /** The annotation in which the controller records the pool of a Service. */
-export const poolAnnotation = "metallb.io/ip-allocated-from-pool"
+export const allocatedFromPoolAnnotation = "metallb.io/ip-allocated-from-pool"
 /** MetalLB's former annotation prefix, which is still accepted. */
 export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 
@@ -31,7 +31,7 @@ export function getRequestedPools(service: ServiceFacts): readonly string[] {
 export const canUseTwoPools = (service: ServiceFacts): boolean =>
   getValidRequestedAddresses(service).length === 2 ||
   getRequestedPools(service).length === 2 ||
-  (service.annotations[poolAnnotation]?.includes(",") ?? false)
+  (service.annotations[allocatedFromPoolAnnotation]?.includes(",") ?? false)
 
 /** Returns the valid addresses in `status.loadBalancer.ingress`. */
 export const parseCurrentAddresses = ({ ingress }: ServiceFacts): readonly Ip[] =>
@@ -59,7 +59,7 @@ export function parseRequestedAddresses(service: ServiceFacts): Result<readonly 
     if (ip === undefined) return err({ kind: "annotation-unreadable", text })
     addresses.push(ip)
   }
-  const family = getStackFamily(addresses)
+  const family = getIpFamilyOrDualStack(addresses)
   return family.ok ? ok(addresses) : family
 }
 
@@ -67,7 +67,7 @@ export function parseRequestedAddresses(service: ServiceFacts): Result<readonly 
  * Returns true if a PreferDualStack Service with one address should get a second. Unlike MetalLB, requires two cluster
  * IPs and no requested address; otherwise the next reconcile would remove the address again.
  */
-export function canAddFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
+export function canAddSecondIpFamily(service: ServiceFacts, addresses: readonly string[]): boolean {
   if (addresses.length !== 1 || service.clusterIPs.length !== 2 || !prefersDualStack(service)) return false
   const requested = parseRequestedAddresses(service)
   return requested.ok && requested.value.length === 0
@@ -90,7 +90,7 @@ export const requestsOneOfDualStackPair = (
 /**
  * Reads what determines whether a Service can share an address: its `allow-shared-ip` value, ports and selector, as in MetalLB.
  */
-export function getSharingConstraints(service: ServiceFacts): SharingConstraints {
+export function getAddressSharingConstraints(service: ServiceFacts): AddressSharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {
     key: service.key,

@@ -4,11 +4,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import type { ProbeStatus, Reservation, PoolReservations } from "./address-candidate.ts"
+import type { AddressConflictProbeResult, AddressReservation, PoolReservations } from "./address-candidate.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
 import { findPool } from "./pool-index.ts"
 import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
-import { RetentionTable } from "./retention-table.ts"
+import { AddressRetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
@@ -29,15 +29,15 @@ export interface AllocationHints {
  * Tracks the reasons not to assign an address: it is retained for a Service, is used elsewhere, or has a conflict according to a
  * probe. The data is independent of the pools, so it survives their reconfiguration.
  */
-export class Reservations {
-  readonly retention: RetentionTable
+export class AddressReservationTracker {
+  readonly retention: AddressRetentionTable
   readonly #changed = new Set<Ip>()
   readonly #usesBySource = new Map<string, AddressesInUse>()
   readonly #sourcesByAddress = new Map<Ip, Set<string>>()
-  readonly #probes = new Map<Ip, ProbeStatus>()
+  readonly #probes = new Map<Ip, AddressConflictProbeResult>()
 
   constructor(retentionMs: number) {
-    this.retention = new RetentionTable(retentionMs, (address) => this.#changed.add(address))
+    this.retention = new AddressRetentionTable(retentionMs, (address) => this.#changed.add(address))
   }
 
   /** Records which addresses `source` uses or makes unusable. `source` is a Service's `namespace/name`, or `configuration`. */
@@ -64,7 +64,7 @@ export class Reservations {
       if (source !== "configuration" && !services.has(source)) this.setKnownUses(source, undefined)
   }
 
-  setProbeStatus(address: Ip, status: ProbeStatus | undefined): void {
+  setProbeStatus(address: Ip, status: AddressConflictProbeResult | undefined): void {
     setOrDelete(this.#probes, address, status)
     this.#changed.add(address)
   }
@@ -94,16 +94,16 @@ export class Reservations {
 
   /** Returns the address reservations that changed since the last call, grouped by pool name, and clears the list of changes. */
   takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
-    const byPool = new Map<string, Map<Ip, Reservation>>()
+    const byPool = new Map<string, Map<Ip, AddressReservation>>()
     for (const address of this.#changed) {
       const name = findPool(pools, [address])?.name
       if (name === undefined) continue
-      const reservation: Reservation = omitUndefined({
+      const reservation: AddressReservation = omitUndefined({
         retention: this.retention.byAddress.get(address)?.[0],
         knownUse: this.#findKnownUse(address),
         probe: this.#probes.get(address),
       })
-      byPool.set(name, (byPool.get(name) ?? new Map<Ip, Reservation>()).set(address, reservation))
+      byPool.set(name, (byPool.get(name) ?? new Map<Ip, AddressReservation>()).set(address, reservation))
     }
     this.#changed.clear()
     return byPool

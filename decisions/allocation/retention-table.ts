@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
 import { setOrDelete } from "../../common/collections.ts"
 import {
-  type AddressRecord,
-  type AddressRecords,
-  formatAddressRecord,
-  maxRecordBytes,
+  type AddressRetentionRecord,
+  type AddressRetentionRecords,
+  formatAddressRetentionRecord,
+  maxRetentionRecordsBytes,
 } from "../../config/address-records.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -12,7 +12,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
 import { pickFirstPerFamily } from "./families.ts"
 import { findPool } from "./pool-index.ts"
-import { getSharingConstraints } from "./request.ts"
+import { getAddressSharingConstraints } from "./request.ts"
 
 /**
  * How long a Service's address from a deleted pool is remembered after the Service got another address. When pools are deleted
@@ -21,13 +21,13 @@ import { getSharingConstraints } from "./request.ts"
 const replacementGraceMs = 60_000
 
 /** The last addresses of each Service, by namespace and name. Times are Unix milliseconds. */
-export class RetentionTable {
+export class AddressRetentionTable {
   readonly retentionMs: number
   /** A counter that is incremented whenever a record of a Service's addresses changes. */
   revision = 0
   /** Number of records dropped because of the size limit. */
   evictions = 0
-  readonly #records = new Map<ServiceKey, AddressRecord>()
+  readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()
   readonly #replacements = new Map<ServiceKey, { readonly addresses: readonly Ip[]; readonly sinceMs: number }>()
   readonly #onChange: (address: Ip) => void
@@ -41,7 +41,7 @@ export class RetentionTable {
     this.#onChange = onChange
   }
 
-  get records(): AddressRecords {
+  get records(): AddressRetentionRecords {
     return this.#records
   }
 
@@ -55,7 +55,7 @@ export class RetentionTable {
     const { key } = service
     if (addresses.length === 0) return this.release(key, nowMs)
     const previous = this.#records.get(key)?.addresses ?? []
-    if (getSharingConstraints(service).sharing === "")
+    if (getAddressSharingConstraints(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
     const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
     if (orphaned.length === 0) this.#replacements.delete(key)
@@ -76,7 +76,7 @@ export class RetentionTable {
    * Merges in the changes that another controller made to the saved records, from version `base` to version `stored`. Records of
    * Services that currently hold addresses are not changed. A merged record counts as released until `update` is called for it.
    */
-  merge(base: AddressRecords, stored: AddressRecords, nowMs: number): void {
+  merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {
       const [current, record] = [this.#records.get(key), stored.get(key)]
       const isHeld = current !== undefined && current.releasedAtMs === undefined
@@ -95,12 +95,13 @@ export class RetentionTable {
       this.#replacements.delete(key)
       this.#set(key, { addresses })
     }
-    const getAgeMs = ({ releasedAtMs }: AddressRecord) => (releasedAtMs === undefined ? -1 : nowMs - releasedAtMs)
+    const getAgeMs = ({ releasedAtMs }: AddressRetentionRecord) =>
+      releasedAtMs === undefined ? -1 : nowMs - releasedAtMs
     let bytes = 0
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
-      bytes += formatAddressRecord(key, record).length
+      bytes += formatAddressRetentionRecord(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxRecordBytes) continue
+      if (!isExpired && bytes <= maxRetentionRecordsBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }
@@ -114,7 +115,7 @@ export class RetentionTable {
     }
   }
 
-  #set(key: ServiceKey, record: AddressRecord | undefined): void {
+  #set(key: ServiceKey, record: AddressRetentionRecord | undefined): void {
     const previous = this.#records.get(key)
     if (this.retentionMs === 0 || isDeepStrictEqual(previous, record)) return
     this.revision++

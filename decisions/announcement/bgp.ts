@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import { isEmptyOrMatchesAny } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
@@ -10,9 +10,9 @@ import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
   describeIneligibleReason,
-  type IneligibleReason,
-  findIneligibleReason,
-  withdrawalReasons,
+  type NodeIneligibleReason,
+  findNodeIneligibleReason,
+  withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
@@ -31,7 +31,7 @@ export type BgpReason =
       readonly attribute: Attribute
       readonly between: readonly [AttributeValue, AttributeValue]
     }
-  | { readonly rule: "node-ineligible"; readonly reason: IneligibleReason }
+  | { readonly rule: "node-ineligible"; readonly reason: NodeIneligibleReason }
   | { readonly rule: "no-local-endpoints" }
   | { readonly rule: "only-terminating-endpoints"; readonly readyOn: string }
   | { readonly rule: "no-endpoints" }
@@ -54,7 +54,7 @@ interface AttributeValue {
  * Decides whether this node advertises a Service by BGP, and with which routes. There is no election, and the state of
  * the sessions does not matter. The first rule that fails gives the reason.
  */
-export function decideBgp(
+export function decideBgpAnnouncement(
   service: ServiceFacts,
   ips: readonly Ip[],
   pool: Pool,
@@ -81,8 +81,9 @@ export function decideBgp(
   if (conflict !== undefined)
     return withhold("conflictingAdvertisements", { rule: "conflicting-attribute", ...conflict })
 
-  const reason = findIneligibleReason(view, me)
-  if (reason !== undefined) return withhold(withdrawalReasons[reason], { rule: "node-ineligible", reason })
+  const reason = findNodeIneligibleReason(view, me)
+  if (reason !== undefined)
+    return withhold(withdrawalReasonByIneligibility[reason], { rule: "node-ineligible", reason })
 
   // As in MetalLB, an endpoint without an IP address does not count for BGP, although it counts for layer 2.
   const serving = listServingEndpoints(endpoints).filter(({ addresses }) => addresses.length > 0)
@@ -114,7 +115,7 @@ export function decideBgp(
  * there is no such node, this node keeps advertising the Service, as in MetalLB.
  */
 function findReplacementNode(
-  serving: readonly Endpoint[],
+  serving: readonly EndpointSliceEntry[],
   advertisements: readonly BGPAdvertisement[],
   view: ClusterView,
 ): string | undefined {
@@ -127,7 +128,7 @@ function findReplacementNode(
       (node) =>
         (speakers === "off" ? nodes : speakers).has(node) &&
         nodesWithoutPeer?.has(node) !== true &&
-        findIneligibleReason(view, node) === undefined &&
+        findNodeIneligibleReason(view, node) === undefined &&
         advertisements.every((advertisement) => advertisement.nodes.has(node)),
     )
 }

@@ -4,26 +4,26 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { isLinkDownFor } from "./down-links.ts"
-import { mergeInterfaces } from "./interfaces.ts"
-import type { ElectionPrecedence } from "./election.ts"
-import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpoints } from "./endpoints.ts"
+import { mergeAdvertisementInterfaces } from "./interfaces.ts"
+import type { ElectionRankingCriteria } from "./election.ts"
+import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
   describeIneligibleReason,
   isReasonIgnoredByMetallb,
-  type IneligibleReason,
-  findIneligibleReason,
+  type NodeIneligibleReason,
+  findNodeIneligibleReason,
 } from "./node-eligibility.ts"
 import {
   describeSubnetMismatch,
-  type ActivePolicies,
-  resolvePolicies,
+  type ActiveElectionPolicies,
+  resolveElectionPolicies,
   type SubnetMismatch,
   findSubnetMismatch,
 } from "./policies.ts"
 
 /** The reason why a node is not a candidate in an election. */
-export type ExclusionReason =
-  | IneligibleReason
+export type ElectionExclusionReason =
+  | NodeIneligibleReason
   | "not-a-member"
   | "not-covered"
   | "no-local-endpoint"
@@ -33,7 +33,7 @@ export type ExclusionReason =
   | SubnetMismatch
 
 /** The inputs of one election. */
-export interface ElectionContext {
+export interface Layer2ElectionContext {
   /**
    * The addresses to elect a node for. The first one is the input of the election hash. The elected node announces all of them.
    */
@@ -44,30 +44,30 @@ export interface ElectionContext {
    */
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
-  readonly local: LocalEndpoints | undefined
+  readonly local: LocalEndpointCounts | undefined
   /** The ranking criterion that prefers nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
-  readonly preferred: Pick<ElectionPrecedence, "local">
+  readonly preferred: Pick<ElectionRankingCriteria, "local">
   /**
    * The node whose own IP address is one of `ips`. Only that node can be elected. Undefined while any MetalLB speaker is running.
    */
   readonly owner: string | undefined
-  readonly policies: ActivePolicies | undefined
+  readonly policies: ActiveElectionPolicies | undefined
   readonly view: ClusterView
 }
 
 /** The inputs of the single layer 2 election that is held for all Services that share an address. */
-export interface SharedAddress {
+export interface SharedAddressElection {
   /** The addresses of all Services that take part in this election. The first address is the input of the election hash. */
   readonly ips: readonly [Ip, ...Ip[]]
   /** The `namespace/name` of the first few Services that share the address, sorted. They are used only in messages. */
   readonly services: readonly ServiceKey[]
-  readonly local: LocalEndpoints
+  readonly local: LocalEndpointCounts
 }
 
 /** Options of a layer 2 election: the other Services that it also covers, and the nodes that it is limited to. */
 export interface ElectionScope {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
-  readonly shared?: SharedAddress | undefined
+  readonly shared?: SharedAddressElection | undefined
   /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
   readonly shortlist?: { readonly nodes: readonly string[] } | undefined
 }
@@ -79,12 +79,12 @@ export function buildElectionContext(
   advertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-  shared?: SharedAddress,
-): ElectionContext {
+  shared?: SharedAddressElection,
+): Layer2ElectionContext {
   const local =
     shared?.local ?? (hasLocalTrafficPolicy(service) ? countLocalEndpoints([{ service, endpoints }]) : undefined)
   const preferred = local === undefined || view.mixedRing === true ? {} : { local }
-  const { policies } = resolvePolicies(advertisements, view.election)
+  const { policies } = resolveElectionPolicies(advertisements, view.election)
   const all = shared?.ips ?? ips
   const owners = advertisements.flatMap(({ nodeAddresses }) => all.flatMap((ip) => nodeAddresses?.get(ip) ?? []))
   return {
@@ -99,7 +99,7 @@ export function buildElectionContext(
 }
 
 /** Returns the advertisements of a pool that select the Service. */
-export const selectAdvertisements = (
+export const selectL2AdvertisementsForService = (
   service: ServiceFacts,
   ofPool: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
@@ -111,7 +111,7 @@ const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/a
  * If the Service has the annotation `allow-shared-ip`, returns an L2Advertisement that has `serviceSelectors`. MetalLB does not
  * announce a Service with that combination.
  */
-export const findSharingConflict = (
+export const findSharedIpSelectorConflict = (
   advertisements: readonly L2Advertisement[],
   service: ServiceFacts,
 ): L2Advertisement | undefined =>
@@ -120,7 +120,7 @@ export const findSharingConflict = (
     : undefined
 
 /** Returns the nodes that an election considers, sorted by name: all Nodes and members, or those on the shortlist. */
-export function listConsideredNodes(
+export function listNodesInElection(
   view: ClusterView,
   speakers: ReadonlySet<string> | "off",
   { shortlist }: ElectionScope = {},
@@ -134,18 +134,21 @@ export function listConsideredNodes(
 }
 
 /** Returns the reason why a node is not a candidate, or undefined if it is one. */
-export function findExclusion(
+export function findElectionExclusion(
   node: string,
-  context: ElectionContext,
+  context: Layer2ElectionContext,
   speakers: ReadonlySet<string> | "off",
-): ExclusionReason | undefined {
+): ElectionExclusionReason | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findExclusionIfAlive(node, context)
+  return findNodeExclusionAssumingAlive(node, context)
 }
 
 /** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
-export function findExclusionIfAlive(node: string, context: ElectionContext): ExclusionReason | undefined {
+export function findNodeExclusionAssumingAlive(
+  node: string,
+  context: Layer2ElectionContext,
+): ElectionExclusionReason | undefined {
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
@@ -156,18 +159,18 @@ export function findExclusionIfAlive(node: string, context: ElectionContext): Ex
   return hasAlternative ? "link-down" : undefined
 }
 
-function hasLostLink(node: string, { ips, advertisements, view }: ElectionContext): boolean {
+function hasLostLink(node: string, { ips, advertisements, view }: Layer2ElectionContext): boolean {
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
-    isLinkDownFor(ips[0], mergeInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
+    isLinkDownFor(ips[0], mergeAdvertisementInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
   )
 }
 
-function findNodeExclusion(node: string, context: ElectionContext): ExclusionReason | undefined {
+function findNodeExclusion(node: string, context: Layer2ElectionContext): ElectionExclusionReason | undefined {
   const { ips, advertisements, policies, view } = context
-  const ineligibleReason = findIneligibleReason(view, node)
-  const metallbReason = findMetallbExclusion(node, context)
+  const ineligibleReason = findNodeIneligibleReason(view, node)
+  const metallbReason = findExclusionByMetallbRules(node, context)
   if (metallbReason !== undefined) return metallbReason
   if (context.owner !== undefined && context.owner !== node) return "address-of-other-node"
   if (policies === undefined) return ineligibleReason
@@ -178,11 +181,11 @@ function findNodeExclusion(node: string, context: ElectionContext): ExclusionRea
 }
 
 /** Returns the reason why MetalLB's rules exclude a node, or undefined. These rules are checked before Troupe's. */
-export function findMetallbExclusion(
+export function findExclusionByMetallbRules(
   node: string,
-  { advertisements, local, view }: ElectionContext,
-): "not-covered" | "no-local-endpoint" | IneligibleReason | undefined {
-  const ineligibleReason = findIneligibleReason(view, node)
+  { advertisements, local, view }: Layer2ElectionContext,
+): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {
+  const ineligibleReason = findNodeIneligibleReason(view, node)
   if (ineligibleReason !== undefined && !isReasonIgnoredByMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
@@ -194,7 +197,7 @@ export function computePreferenceScore(node: string, advertisements: readonly L2
 }
 
 /** Formats the reason why a node is not a candidate. */
-export function describeExclusion(reason: ExclusionReason): string {
+export function describeElectionExclusion(reason: ElectionExclusionReason): string {
   if (typeof reason === "object") return describeSubnetMismatch(reason)
   switch (reason) {
     case "not-a-member":
@@ -220,5 +223,7 @@ export function describeExclusion(reason: ExclusionReason): string {
 }
 
 /** Returns the L2Advertisements under which the election policy `subnet-aware` lets this node announce the addresses. */
-export const filterBySubnet = (covering: readonly L2Advertisement[], { ips, policies, view }: ElectionContext) =>
-  covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)
+export const filterAdvertisementsBySubnet = (
+  covering: readonly L2Advertisement[],
+  { ips, policies, view }: Layer2ElectionContext,
+) => covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)

@@ -1,7 +1,7 @@
 import type { DownLinks } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import type { ElectionFacts } from "./policies.ts"
+import type { ElectionPolicyInputs } from "./policies.ts"
 
 /** The cluster-wide inputs of this node's decisions. Immutable. */
 export interface ClusterView {
@@ -37,5 +37,5 @@ export interface ClusterView {
   /** True if fast fail-over is on. The speaker then also computes which nodes rank before this node in each election. */
   readonly hasFailoverRanks?: boolean
   /** The inputs of election policies. Absent if no advertisement sets a policy, or without access to gossip. */
-  readonly election?: ElectionFacts
+  readonly election?: ElectionPolicyInputs
 }

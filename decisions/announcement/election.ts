@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
-import type { LocalEndpoints } from "./endpoints.ts"
+import type { LocalEndpointCounts } from "./endpoints.ts"
 
 /** A candidate with its sort key. */
 export interface RankedCandidate {
@@ -24,8 +24,8 @@ export interface RankedCandidate {
 }
 
 /** Troupe's additional criteria for ranking nodes in an election. They are compared before MetalLB's score and hash. */
-export interface ElectionPrecedence {
-  readonly local?: LocalEndpoints
+export interface ElectionRankingCriteria {
+  readonly local?: LocalEndpointCounts
   /** By node, the sequence number (epoch) of its claim to the address under the election policy `sticky`. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
@@ -36,13 +36,15 @@ export interface ElectionPrecedence {
  * MetalLB, so MetalLB's and Troupe's speakers elect the same node. Removing a node other than the leader does not move the
  * address.
  */
-export function rankCandidates(
+export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
-  precedence: ElectionPrecedence = {},
+  precedence: ElectionRankingCriteria = {},
 ): readonly RankedCandidate[] {
-  return [...new Set(nodes)].map((node) => toRankedCandidate(node, ip, getScore(node), precedence)).sort(compareRanked)
+  return [...new Set(nodes)]
+    .map((node) => toRankedCandidate(node, ip, getScore(node), precedence))
+    .sort(compareElectionCandidates)
 }
 
 /** Computes the sort key of one node. */
@@ -50,7 +52,7 @@ export function toRankedCandidate(
   node: string,
   ip: Ip,
   score: number,
-  { local, claims, spread }: ElectionPrecedence,
+  { local, claims, spread }: ElectionRankingCriteria,
 ): RankedCandidate {
   const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
     node,
@@ -72,7 +74,7 @@ export function toRankedCandidate(
  * Sorts election candidates, best first. The criteria are, in order: local endpoints, the newest claim under the policy `sticky`,
  * the position under the policy `spread`, the highest preference score, and the lowest hash.
  */
-export const compareRanked = (a: RankedCandidate, b: RankedCandidate): number =>
+export const compareElectionCandidates = (a: RankedCandidate, b: RankedCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
   (b.claim ?? 0) - (a.claim ?? 0) ||

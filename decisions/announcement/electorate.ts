@@ -1,11 +1,11 @@
-import type { ExclusionReason } from "./candidates.ts"
+import type { ElectionExclusionReason } from "./candidates.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import { allowsHandOver, type IneligibleReason } from "./node-eligibility.ts"
+import { canAnswerUntilHandOver, type NodeIneligibleReason } from "./node-eligibility.ts"
 
 /** A node, with the reason if it is not a candidate. */
 export interface NodeEligibility {
   readonly node: string
-  readonly reason: ExclusionReason | undefined
+  readonly reason: ElectionExclusionReason | undefined
 }
 
 /**
@@ -14,7 +14,7 @@ export interface NodeEligibility {
  * MetalLB's speakers ignore drains. If a drained node ranks first, they still consider it the leader and do not announce. In that
  * case, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
  */
-export function selectCandidates(
+export function selectElectionCandidates(
   checked: readonly NodeEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,
@@ -30,7 +30,7 @@ export function selectCandidates(
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  if (incompatibleNodes.length === eligible.length && allowsHandOver(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && canAnswerUntilHandOver(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
@@ -49,5 +49,5 @@ export function selectCandidates(
  * Returns true if MetalLB's speakers would still elect a node that Troupe excludes for this reason. A speaker shutdown is not
  * such a reason, because MetalLB notices it through gossip.
  */
-const isIgnoredByMetallb = (reason: ExclusionReason | undefined): reason is IneligibleReason =>
+const isIgnoredByMetallb = (reason: ElectionExclusionReason | undefined): reason is NodeIneligibleReason =>
   reason === "drain-taint" || reason === "drain-command" || reason === "out-of-service"

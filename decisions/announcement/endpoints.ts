@@ -1,27 +1,28 @@
-import type { Endpoint, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
+import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 
 /**
  * Returns true if an endpoint is ready or serving. `ready` alone is enough because of `publishNotReadyAddresses`. A
  * terminating Pod that passes its probe is serving.
  */
-export const canServe = (endpoint: Endpoint): boolean => endpoint.ready !== false || endpoint.serving === true
+export const isEndpointReadyOrServing = (endpoint: EndpointSliceEntry): boolean =>
+  endpoint.ready !== false || endpoint.serving === true
 
 /** Returns the endpoints that are ready or serving. */
-export const listServingEndpoints = (endpoints: EndpointFacts | undefined): readonly Endpoint[] =>
-  endpoints?.endpoints.filter(canServe) ?? []
+export const listServingEndpoints = (endpoints: EndpointFacts | undefined): readonly EndpointSliceEntry[] =>
+  endpoints?.endpoints.filter(isEndpointReadyOrServing) ?? []
 
 /** Returns the names of the nodes that have one of the endpoints. */
-export const listEndpointNodes = (endpoints: readonly Endpoint[]): ReadonlySet<string> =>
+export const listEndpointNodes = (endpoints: readonly EndpointSliceEntry[]): ReadonlySet<string> =>
   new Set(endpoints.flatMap(({ nodeName }) => (nodeName === undefined ? [] : [nodeName])))
 
 /** Returns true for `externalTrafficPolicy: Local`. */
 export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service.externalTrafficPolicy === "Local"
 
 /** Returns false for an endpoint that serves only while it terminates, and for one that does not serve. */
-export const isEndpointReady = (endpoint: Endpoint): boolean => endpoint.ready !== false
+export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
 /** Counts which nodes have endpoints for the Services in an election that have `externalTrafficPolicy: Local`. */
-export interface LocalEndpoints {
+export interface LocalEndpointCounts {
   /** The number of Services in the election that have `externalTrafficPolicy: Local`. */
   readonly services: number
   /**
@@ -38,7 +39,7 @@ export interface LocalEndpoints {
 /** Counts, per node, the Services with `externalTrafficPolicy: Local` that it can serve. */
 export function countLocalEndpoints(
   group: readonly { readonly service: ServiceFacts; readonly endpoints: EndpointFacts | undefined }[],
-): LocalEndpoints {
+): LocalEndpointCounts {
   const local = group.filter(({ service }) => hasLocalTrafficPolicy(service))
   const byNode = new Map<string, { serving: number; ready: number }>()
   for (const { endpoints } of local) {

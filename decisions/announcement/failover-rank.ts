@@ -3,19 +3,19 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
-  selectAdvertisements,
-  listConsideredNodes,
+  selectL2AdvertisementsForService,
+  listNodesInElection,
   type ElectionScope,
   buildElectionContext,
   computePreferenceScore,
-  findExclusionIfAlive,
-  filterBySubnet,
+  findNodeExclusionAssumingAlive,
+  filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { type ElectionPrecedence, rankCandidates } from "./election.ts"
-import { mergeInterfaces } from "./interfaces.ts"
-import { getElectionPrecedence } from "./policies.ts"
-import type { ServiceDecision } from "./service.ts"
+import { type ElectionRankingCriteria, rankElectionCandidates } from "./election.ts"
+import { mergeAdvertisementInterfaces } from "./interfaces.ts"
+import { getElectionRankingCriteria } from "./policies.ts"
+import type { AnnouncementDecision } from "./service.ts"
 
 /** This node's place in the election for a Service, counted as if all nodes were alive. */
 export interface FailoverRank {
@@ -59,7 +59,7 @@ export const maxDeadSpeakersAhead = 16
  */
 export function computeFailoverRank(
   service: ServiceFacts,
-  { ips: all, layer2Ips: ips = all, layer2 }: Extract<ServiceDecision, { kind: "considered" }>,
+  { ips: all, layer2Ips: ips = all, layer2 }: Extract<AnnouncementDecision, { kind: "considered" }>,
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
@@ -71,21 +71,21 @@ export function computeFailoverRank(
   const { speakers } = view
   if (first === undefined || speakers === "unknown" || speakers === "off") return undefined
   if (election?.candidates.some(({ node }) => node === me) !== true) return undefined
-  const advertisements = selectAdvertisements(service, poolAdvertisements)
+  const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
   const context = buildElectionContext(service, [first, ...others], advertisements, endpoints, view, scope.shared)
   const { policies, preferred } = context
-  const nodes = listConsideredNodes(view, speakers, scope).filter(
+  const nodes = listNodesInElection(view, speakers, scope).filter(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: ClusterView): readonly string[] =>
-    nodes.filter((node) => findExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
+    nodes.filter((node) => findNodeExclusionAssumingAlive(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
-  const precedence = getElectionPrecedence(election.ip, policies)
+  const precedence = getElectionRankingCriteria(election.ip, policies)
   const { claims, spread } = precedence
 
   const getScore = (node: string) => computePreferenceScore(node, advertisements)
-  const rank = (criteria: ElectionPrecedence, among = eligible): readonly string[] =>
-    rankCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
+  const rank = (criteria: ElectionRankingCriteria, among = eligible): readonly string[] =>
+    rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // If no eligible speaker is dead, reuse the election's ranking, which covers the same nodes.
   const elected = election.candidates.map(({ node }) => node)
   const canReuseElection = view.withoutDrainSupport === undefined && eligible.length === elected.length
@@ -93,7 +93,7 @@ export function computeFailoverRank(
   const inElection = listAhead(order, me, speakers)
   // A speaker that is cut off from gossip does not know that this node has claimed the address (policy `sticky`). So also rank
   // the nodes as that speaker would: without this node's claim, and with only the first choice of the policy `spread`.
-  const withoutOwnClaim: ElectionPrecedence = omitUndefined({
+  const withoutOwnClaim: ElectionRankingCriteria = omitUndefined({
     spread: spread?.slice(0, 1),
     claims: claims && new Map([...claims].filter(([node]) => node !== me)),
   })
@@ -107,12 +107,12 @@ export function computeFailoverRank(
   const aheadWithStaleGossip = listAhead(orderWithoutDrains, me, speakers).filter((node) => !ahead.includes(node))
   const listCovering = (name: string) => advertisements.filter(({ nodes }) => nodes.has(name))
   const limited = ahead.flatMap((name) => {
-    const interfaces = mergeInterfaces(listCovering(name))
+    const interfaces = mergeAdvertisementInterfaces(listCovering(name))
     return interfaces === "all" ? [] : [[name, interfaces] as const]
   })
   return omitUndefined({
     ips: scope.shared?.ips ?? ips,
-    interfaces: mergeInterfaces(filterBySubnet(listCovering(me), context)),
+    interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
     isDistant: elected.indexOf(me) > maxLiveSpeakersAhead || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,

@@ -1,7 +1,9 @@
 import type { L2Advertisement } from "../../config/snapshot.ts"
 
 /** Returns the sorted union of the advertisements' interfaces, or "all" if one of them names none. */
-export function mergeInterfaces(covering: readonly Pick<L2Advertisement, "interfaces">[]): "all" | readonly string[] {
+export function mergeAdvertisementInterfaces(
+  covering: readonly Pick<L2Advertisement, "interfaces">[],
+): "all" | readonly string[] {
   const names = new Set<string>()
   for (const { interfaces } of covering) {
     if (interfaces === "all") return "all"

@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
-import { describeExclusion, type ExclusionReason } from "./candidates.ts"
+import { describeElectionExclusion, type ElectionExclusionReason } from "./candidates.ts"
 import type { RankedCandidate } from "./election.ts"
-import { describePolicy, type PolicyReason } from "./policies.ts"
+import { describeElectionPolicyReason, type ElectionPolicyReason } from "./policies.ts"
 
 /** A rule that contributed to a layer 2 decision. */
 export type Layer2Reason =
@@ -10,7 +10,7 @@ export type Layer2Reason =
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
   | { readonly rule: "no-advertisement-covers-node"; readonly advertisements: readonly string[] }
   | { readonly rule: "members-unknown" }
-  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ExclusionReason }
+  | { readonly rule: "candidate-excluded"; readonly node: string; readonly reason: ElectionExclusionReason }
   /** The drained `node` keeps announcing the address, because the speakers on the nodes in `for` do not support drains. */
   | { readonly rule: "drain-waits"; readonly node: string; readonly for: readonly string[] }
   | { readonly rule: "no-candidates" }
@@ -21,7 +21,7 @@ export type Layer2Reason =
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
-  | PolicyReason
+  | ElectionPolicyReason
 
 /** Formats the reason for a layer 2 decision. */
 export function describeLayer2Reason(reason: Layer2Reason): string {
@@ -37,7 +37,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
     case "members-unknown":
       return "gossip has not reported yet which speakers are alive"
     case "candidate-excluded":
-      return `${reason.node} is not a candidate: ${describeExclusion(reason.reason)}`
+      return `${reason.node} is not a candidate: ${describeElectionExclusion(reason.reason)}`
     case "drain-waits":
       return `${reason.node} is drained but still announces, because the other speakers (${reason.for.join(", ")}) do not support drains`
     case "no-candidates":
@@ -57,7 +57,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
     case "policy-not-shared":
     case "kept":
     case "spread":
-      return describePolicy(reason)
+      return describeElectionPolicyReason(reason)
   }
 }
 

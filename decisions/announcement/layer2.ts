@@ -3,30 +3,30 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
 import {
-  selectAdvertisements,
-  listConsideredNodes,
-  type ExclusionReason,
+  selectL2AdvertisementsForService,
+  listNodesInElection,
+  type ElectionExclusionReason,
   type ElectionScope,
   buildElectionContext,
   computePreferenceScore,
-  findSharingConflict,
-  findExclusion,
-  filterBySubnet,
+  findSharedIpSelectorConflict,
+  findElectionExclusion,
+  filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { rankCandidates } from "./election.ts"
-import { selectCandidates, type NodeEligibility } from "./electorate.ts"
+import { rankElectionCandidates } from "./election.ts"
+import { selectElectionCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
-import { mergeInterfaces, areInterfacesMissing } from "./interfaces.ts"
+import { mergeAdvertisementInterfaces, areInterfacesMissing } from "./interfaces.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import {
-  allowsHandOver,
+  canAnswerUntilHandOver,
   isReasonIgnoredByMetallb,
-  type IneligibleReason,
-  findIneligibleReason,
-  withdrawalReasons,
+  type NodeIneligibleReason,
+  findNodeIneligibleReason,
+  withdrawalReasonByIneligibility,
 } from "./node-eligibility.ts"
-import { resolvePolicies, listPolicyReasons, getElectionPrecedence } from "./policies.ts"
+import { resolveElectionPolicies, listElectionPolicyReasons, getElectionRankingCriteria } from "./policies.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's layer 2 decision for a Service: the interfaces to answer ARP and NDP on, or the reason why it does not answer. */
@@ -45,7 +45,7 @@ export type Layer2Decision =
  * Decides whether this node answers ARP and NDP for a Service. The first rule that fails gives the reason. The election
  * uses all advertisements that select the Service, so that all speakers compute the same candidates.
  */
-export function decideLayer2(
+export function decideLayer2Announcement(
   service: ServiceFacts,
   ips: readonly [Ip, ...Ip[]],
   poolAdvertisements: readonly L2Advertisement[],
@@ -57,11 +57,11 @@ export function decideLayer2(
   const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
 
-  const advertisements = selectAdvertisements(service, poolAdvertisements)
+  const advertisements = selectL2AdvertisementsForService(service, poolAdvertisements)
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", { rule: "no-advertisement-selects-service" })
   }
-  const advertisement = findSharingConflict(advertisements, service)?.name
+  const advertisement = findSharedIpSelectorConflict(advertisements, service)?.name
   if (advertisement !== undefined)
     return withhold("sharedIPWithServiceSelector", { rule: "shared-ip-with-service-selector", advertisement })
   const covering = advertisements.filter(({ nodes }) => nodes.has(me))
@@ -75,18 +75,18 @@ export function decideLayer2(
     return { decision: { kind: "undecided" }, reasons: [{ rule: "members-unknown" }] }
   }
 
-  const { policies, reasons: policyReasons } = resolvePolicies(advertisements, view.election)
+  const { policies, reasons: policyReasons } = resolveElectionPolicies(advertisements, view.election)
   const { shared } = scope
   const context = buildElectionContext(service, ips, advertisements, endpoints, view, shared)
   const [ip] = context.ips
-  const precedence = { ...context.preferred, ...getElectionPrecedence(ip, policies) }
+  const precedence = { ...context.preferred, ...getElectionRankingCriteria(ip, policies) }
   const rank = (nodes: readonly string[]) =>
-    rankCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
+    rankElectionCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
-  const checked = listConsideredNodes(view, speakers, scope).map(
-    (node): NodeEligibility => ({ node, reason: findExclusion(node, context, speakers) }),
+  const checked = listNodesInElection(view, speakers, scope).map(
+    (node): NodeEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
   )
-  const { candidates, reasons } = selectCandidates(
+  const { candidates, reasons } = selectElectionCandidates(
     checked,
     view.withoutDrainSupport ?? new Set(),
     (nodes) => rank(nodes)[0]?.node,
@@ -94,12 +94,13 @@ export function decideLayer2(
   reasons.unshift(...policyReasons)
   const services = shared?.services.filter((key) => key !== service.key)
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
-  const own = findIneligibleReason(view, me)
-  const withdrawal = own !== undefined && isReasonIgnoredByMetallb(own) ? withdrawalReasons[own] : "notOwner"
+  const own = findNodeIneligibleReason(view, me)
+  const withdrawal =
+    own !== undefined && isReasonIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
-  reasons.push(...listPolicyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
+  reasons.push(...listElectionPolicyReasons(ip, ranked[0], policies), { rule: "election", ip, candidates: ranked })
   const leader = ranked[0]?.node
   if (
     services !== undefined &&
@@ -112,7 +113,7 @@ export function decideLayer2(
   }
   if (leader !== me) return withhold(withdrawal, ...reasons)
 
-  const interfaces = mergeInterfaces(filterBySubnet(covering, context))
+  const interfaces = mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(covering, context))
   reasons.push({ rule: "interfaces", interfaces })
   const interfacesMissing = interfaces !== "all" && areInterfacesMissing(interfaces, view.interfaces)
   if (interfacesMissing) reasons.push({ rule: "interfaces-missing", interfaces })
@@ -127,12 +128,15 @@ export const findLayer2Leader = ({ reasons }: Verdict<Layer2Decision, Layer2Reas
  * Returns the newly elected node to which this node hands the address over. Returns undefined if no other node is elected, or if
  * this node cannot keep answering ARP and NDP until the takeover.
  */
-export function findSuccessor(verdict: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): string | undefined {
+export function findHandOverTarget(
+  verdict: Verdict<Layer2Decision, Layer2Reason>,
+  nodeName: string,
+): string | undefined {
   const leader = findLayer2Leader(verdict)
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && allowsHandOver(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canAnswerUntilHandOver(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */
@@ -146,8 +150,8 @@ export function isExcludedOnlyByDrain({ reasons }: Verdict<Layer2Decision, Layer
   )
 }
 
-const isIneligibleReason = (reason: ExclusionReason): reason is IneligibleReason =>
-  typeof reason === "string" && Object.hasOwn(withdrawalReasons, reason)
+const isIneligibleReason = (reason: ElectionExclusionReason): reason is NodeIneligibleReason =>
+  typeof reason === "string" && Object.hasOwn(withdrawalReasonByIneligibility, reason)
 
 function withhold(
   reason: WithdrawalReason,

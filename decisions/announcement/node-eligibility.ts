@@ -4,7 +4,7 @@ import type { ClusterView } from "./cluster-view.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** Kubernetes' label that excludes a node from load balancers. Its value is ignored, even if it is `false`. */
-export const excludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
+export const excludeFromLoadBalancersLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 /** Kubernetes' taint for a node that is known to be down. Value and effect are ignored. */
 const outOfServiceTaint = "node.kubernetes.io/out-of-service"
@@ -12,7 +12,7 @@ const outOfServiceTaint = "node.kubernetes.io/out-of-service"
 export const drainTaint = `${apiGroup}/drain`
 
 /** The reason why a node may not announce any Service. */
-export type IneligibleReason =
+export type NodeIneligibleReason =
   | "network-unavailable"
   | "exclude-label"
   | "out-of-service"
@@ -23,10 +23,14 @@ export type IneligibleReason =
 type NodesView = Pick<ClusterView, "nodes" | "nodeName" | "ignoreExcludeLoadBalancer" | "drained" | "leaving">
 
 /** Returns the reason why a node may not announce any Service, or undefined. An unknown Node is eligible. */
-export function findIneligibleReason(view: NodesView, node: string): IneligibleReason | undefined {
+export function findNodeIneligibleReason(view: NodesView, node: string): NodeIneligibleReason | undefined {
   const facts = view.nodes.get(node)
   if (facts?.networkUnavailable === true) return "network-unavailable"
-  if (!view.ignoreExcludeLoadBalancer && facts !== undefined && Object.hasOwn(facts.labels, excludeLabel))
+  if (
+    !view.ignoreExcludeLoadBalancer &&
+    facts !== undefined &&
+    Object.hasOwn(facts.labels, excludeFromLoadBalancersLabel)
+  )
     return "exclude-label"
   if (isTainted(facts, outOfServiceTaint)) return "out-of-service"
   if (view.leaving === true && node === view.nodeName) return "leaving"
@@ -43,15 +47,15 @@ export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB's speakers ignore this reason, and still count the node as a candidate. */
-export const isReasonIgnoredByMetallb = (reason: IneligibleReason): boolean =>
+export const isReasonIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
-export const allowsHandOver = (reason: IneligibleReason): boolean =>
+export const canAnswerUntilHandOver = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason that is logged for an ineligible node. */
-export const withdrawalReasons: Readonly<Record<IneligibleReason, WithdrawalReason>> = {
+export const withdrawalReasonByIneligibility: Readonly<Record<NodeIneligibleReason, WithdrawalReason>> = {
   "network-unavailable": "nodeNetworkUnavailable",
   "exclude-label": "nodeLabeledExcludeBalancers",
   "out-of-service": "nodeOutOfService",
@@ -61,12 +65,12 @@ export const withdrawalReasons: Readonly<Record<IneligibleReason, WithdrawalReas
 }
 
 /** Formats the reason as a clause about the node, such as "its speaker is stopping". */
-export function describeIneligibleReason(reason: IneligibleReason): string {
+export function describeIneligibleReason(reason: NodeIneligibleReason): string {
   switch (reason) {
     case "network-unavailable":
       return "its condition NetworkUnavailable is True"
     case "exclude-label":
-      return `it has the label ${excludeLabel}`
+      return `it has the label ${excludeFromLoadBalancersLabel}`
     case "out-of-service":
       return `it has the taint ${outOfServiceTaint}`
     case "drain-taint":

@@ -4,11 +4,11 @@ import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix.ts"
-import type { ElectionPrecedence } from "./election.ts"
-import type { SpreadAssignment } from "./spread.ts"
+import type { ElectionRankingCriteria } from "./election.ts"
+import type { SpreadPolicyAssignment } from "./spread.ts"
 
 /** The data that the election policies `sticky`, `spread` and `subnet-aware` need. All speakers get the same data by gossip. */
-export type ElectionFacts =
+export type ElectionPolicyInputs =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
@@ -17,7 +17,7 @@ export type ElectionFacts =
        * claim.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
-      readonly spread: SpreadAssignment
+      readonly spread: SpreadPolicyAssignment
     }
   /**
    * Election policies are off, because a speaker does not support them or fast fail-over is off. MetalLB's order
@@ -33,7 +33,7 @@ export interface NodeSubnets {
 }
 
 /** Explains how an election policy, such as `sticky` or `spread`, affected one election, or why it did not apply. */
-export type PolicyReason =
+export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */
   | { readonly rule: "policies-unknown"; readonly policies: readonly ElectionPolicy[] }
@@ -52,27 +52,27 @@ export type SubnetMismatch =
   | { readonly kind: "subnets-unknown" }
 
 /** The election policies that apply to one Service, with the gossip data that they need. */
-export interface ActivePolicies {
+export interface ActiveElectionPolicies {
   readonly isSticky: boolean
   readonly isSpread: boolean
-  readonly facts: ElectionFacts & { readonly kind: "on" }
+  readonly facts: ElectionPolicyInputs & { readonly kind: "on" }
 }
 
 /**
  * Determines the election policies that apply to a Service. `sticky` and `spread` apply only if all of its L2Advertisements set
  * them. `policies` is undefined if MetalLB's default election applies.
  */
-export function resolvePolicies(
+export function resolveElectionPolicies(
   advertisements: readonly L2Advertisement[],
-  facts: ElectionFacts | undefined,
-): { readonly policies: ActivePolicies | undefined; readonly reasons: readonly PolicyReason[] } {
+  facts: ElectionPolicyInputs | undefined,
+): { readonly policies: ActiveElectionPolicies | undefined; readonly reasons: readonly ElectionPolicyReason[] } {
   const named = [...new Set(advertisements.flatMap(({ election }) => election ?? []))].sort()
   if (named.length === 0) return { policies: undefined, reasons: [] }
   if (facts === undefined) return { policies: undefined, reasons: [{ rule: "policies-unknown", policies: named }] }
   if (facts.kind === "off") {
     return { policies: undefined, reasons: [{ rule: "policies-off", policies: named, reason: facts.reason }] }
   }
-  const reasons: PolicyReason[] = []
+  const reasons: ElectionPolicyReason[] = []
   const isSetByAll = (policy: ElectionPolicy): boolean => {
     if (!named.includes(policy)) return false
     const without = advertisements.filter(({ election }) => election?.includes(policy) !== true)
@@ -84,7 +84,10 @@ export function resolvePolicies(
 }
 
 /** Returns the nodes that the election policies prefer for an address: the claims under `sticky` and the order under `spread`. */
-export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefined): ElectionPrecedence {
+export function getElectionRankingCriteria(
+  ip: Ip,
+  policies: ActiveElectionPolicies | undefined,
+): ElectionRankingCriteria {
   if (policies === undefined) return {}
   const { facts } = policies
   const claims = policies.isSticky ? facts.claims.get(hashAddress(ip)) : undefined
@@ -95,11 +98,11 @@ export function getElectionPrecedence(ip: Ip, policies: ActivePolicies | undefin
 /**
  * Returns a reason that names the election policy (`sticky` or `spread`) that chose the leader. The list is empty if none did.
  */
-export function listPolicyReasons(
+export function listElectionPolicyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
-  policies: ActivePolicies | undefined,
-): readonly PolicyReason[] {
+  policies: ActiveElectionPolicies | undefined,
+): readonly ElectionPolicyReason[] {
   if (leader === undefined || policies === undefined) return []
   const { node, claim, place } = leader
   if (claim !== undefined) return [{ rule: "kept", ip, node, epoch: claim }]
@@ -113,7 +116,7 @@ export function findSubnetMismatch(
   { election, interfaces }: L2Advertisement,
   node: string,
   ips: readonly Ip[],
-  policies: ActivePolicies | undefined,
+  policies: ActiveElectionPolicies | undefined,
 ): SubnetMismatch | undefined {
   if (policies === undefined || election?.includes("subnet-aware") !== true) return undefined
   const subnets = policies.facts.subnets.get(node)
@@ -128,7 +131,10 @@ export function findSubnetMismatch(
 }
 
 /** Builds the inputs of the election policies from the metadata that all speakers publish by gossip. */
-export function buildElectionFacts(metas: ReadonlyMap<string, NodeMeta>, spread: SpreadAssignment): ElectionFacts {
+export function buildElectionPolicyInputs(
+  metas: ReadonlyMap<string, NodeMeta>,
+  spread: SpreadPolicyAssignment,
+): ElectionPolicyInputs {
   const claims = new Map<number, Map<string, number>>()
   const subnets = new Map<string, NodeSubnets>()
   for (const [node, meta] of metas) {
@@ -152,12 +158,13 @@ const rules: readonly string[] = [
   "policy-not-shared",
   "kept",
   "spread",
-] satisfies readonly PolicyReason["rule"][]
+] satisfies readonly ElectionPolicyReason["rule"][]
 /** Returns true if a reason for a layer 2 decision concerns an election policy, such as `sticky` or `spread`. */
-export const isPolicyReason = (reason: { readonly rule: string }): reason is PolicyReason => rules.includes(reason.rule)
+export const isElectionPolicyReason = (reason: { readonly rule: string }): reason is ElectionPolicyReason =>
+  rules.includes(reason.rule)
 
 /** Describes how an election policy, such as `sticky` or `spread`, affected an election. */
-export function describePolicy(reason: PolicyReason): string {
+export function describeElectionPolicyReason(reason: ElectionPolicyReason): string {
   switch (reason.rule) {
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`

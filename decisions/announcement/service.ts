@@ -3,16 +3,16 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { type BgpDecision, type BgpReason, decideBgp } from "./bgp.ts"
+import { type BgpDecision, type BgpReason, decideBgpAnnouncement } from "./bgp.ts"
 import type { ElectionScope } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
-import { decideLayer2, type Layer2Decision } from "./layer2.ts"
+import { decideLayer2Announcement, type Layer2Decision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 import { findServicePool } from "./service-pool.ts"
 
 /** The decision for one Service on one node, for both protocols. */
-export type ServiceDecision =
+export type AnnouncementDecision =
   | {
       readonly kind: "considered"
       readonly pool: string
@@ -29,7 +29,7 @@ export type ServiceDecision =
   | { readonly kind: "ignored" }
 
 /** A rule that contributed to a decision, and applies to both protocols. */
-export type ServiceReason =
+export type CommonAnnouncementReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
   | { readonly rule: "not-load-balancer"; readonly type: string }
@@ -39,21 +39,21 @@ export type ServiceReason =
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
 /** A Service's decision with its reasons. */
-export type ServiceVerdict = Verdict<ServiceDecision, ServiceReason>
+export type AnnouncementVerdict = Verdict<AnnouncementDecision, CommonAnnouncementReason>
 
 /** Decides whether this node announces a Service by BGP and by layer 2. An undefined Service was deleted, and is withdrawn. */
-export function decideService(
+export function decideServiceAnnouncement(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
   scope: ElectionScope = {},
-): ServiceVerdict {
+): AnnouncementVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {
     const classes = { serviceClass: service.loadBalancerClass, ownClass: view.loadBalancerClass }
     return {
       decision: { kind: "ignored" },
-      reasons: [omitUndefined<ServiceReason>({ rule: "other-class", ...classes })],
+      reasons: [omitUndefined<CommonAnnouncementReason>({ rule: "other-class", ...classes })],
     }
   }
   if (service.type !== "LoadBalancer") {
@@ -70,8 +70,15 @@ export function decideService(
   const pool = findServicePool(ips, view.snapshot, service.labels)
   if (pool === undefined) return stop("ipNotAllowed", { rule: "address-not-allowed", ips })
   const { name, layer2Ips, l2Advertisements } = pool
-  const bgp = decideBgp(service, ips, pool, endpoints, view)
-  const layer2 = decideLayer2(service, layer2Ips ?? [first, ...others], l2Advertisements, endpoints, view, scope)
+  const bgp = decideBgpAnnouncement(service, ips, pool, endpoints, view)
+  const layer2 = decideLayer2Announcement(
+    service,
+    layer2Ips ?? [first, ...others],
+    l2Advertisements,
+    endpoints,
+    view,
+    scope,
+  )
   return {
     decision: omitUndefined({ kind: "considered", pool: name, ips, layer2Ips, bgp, layer2 }),
     reasons: [{ rule: "pool", pool: name, ips }],
@@ -79,7 +86,7 @@ export function decideService(
 }
 
 /** Returns the pool and the layer 2 addresses of a managed Service, if all its addresses are valid and in a pool. */
-export function resolveServiceAddresses(
+export function findLayer2AddressesAndPool(
   service: ServiceFacts,
   { snapshot, loadBalancerClass }: ClusterView,
 ): { readonly ips: readonly [Ip, ...Ip[]]; readonly pool: Pool } | undefined {
@@ -94,12 +101,12 @@ export function resolveServiceAddresses(
 export const hasLoadBalancerClass = (service: ServiceFacts, ownClass: string | undefined): boolean =>
   service.loadBalancerClass === ownClass
 
-function stop(reason: WithdrawalReason, cause: ServiceReason): ServiceVerdict {
+function stop(reason: WithdrawalReason, cause: CommonAnnouncementReason): AnnouncementVerdict {
   return { decision: { kind: "stopped", reason }, reasons: [cause] }
 }
 
 /** Describes a reason for an announcement decision that applies to both BGP and layer 2. */
-export function describeServiceReason(reason: ServiceReason): string {
+export function describeCommonAnnouncementReason(reason: CommonAnnouncementReason): string {
   switch (reason.rule) {
     case "deleted":
       return "the Service does not exist"

@@ -1,9 +1,13 @@
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Ip } from "../../protocols/ip.ts"
-import { selectAdvertisements, type SharedAddress, findSharingConflict } from "./candidates.ts"
+import {
+  selectL2AdvertisementsForService,
+  type SharedAddressElection,
+  findSharedIpSelectorConflict,
+} from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, listServingEndpoints } from "./endpoints.ts"
-import { resolveServiceAddresses } from "./service.ts"
+import { findLayer2AddressesAndPool } from "./service.ts"
 
 /** A Service with its endpoints, which are undefined if it has no EndpointSlice. */
 export interface ServiceWithEndpoints {
@@ -19,16 +23,16 @@ const maxNamedServices = 5
  *
  * Returns undefined if separate elections would agree anyway, or while any MetalLB speaker is running.
  */
-export function buildSharedAddress(
+export function buildSharedAddressElection(
   group: readonly ServiceWithEndpoints[],
   view: ClusterView,
-): SharedAddress | undefined {
+): SharedAddressElection | undefined {
   if (group.length < 2 || view.mixedRing === true) return undefined
   const electing = group.flatMap(({ service, endpoints }) => {
-    const found = resolveServiceAddresses(service, view)
+    const found = findLayer2AddressesAndPool(service, view)
     if (found === undefined || listServingEndpoints(endpoints).length === 0) return []
-    const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
-    if (advertisements.length === 0 || findSharingConflict(advertisements, service) !== undefined) return []
+    const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
+    if (advertisements.length === 0 || findSharedIpSelectorConflict(advertisements, service) !== undefined) return []
     return [{ service, endpoints, ips: found.ips }]
   })
   const [first] = electing.map(({ ips }) => ips[0]).sort()
@@ -45,7 +49,7 @@ export function buildSharedAddress(
 }
 
 /** Returns the Services that have one of `ips`, and all Services that share an address with them, directly or indirectly. */
-export function findSharingServices(
+export function findServicesSharingAddresses(
   ips: readonly Ip[],
   getServices: (ip: Ip) => readonly ServiceKey[],
   getAddresses: (service: ServiceKey) => readonly Ip[],

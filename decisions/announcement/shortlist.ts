@@ -1,17 +1,17 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import {
-  selectAdvertisements,
-  type ElectionContext,
+  selectL2AdvertisementsForService,
+  type Layer2ElectionContext,
   buildElectionContext,
   computePreferenceScore,
-  type SharedAddress,
-  findExclusionIfAlive,
+  type SharedAddressElection,
+  findNodeExclusionAssumingAlive,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { compareRanked, type RankedCandidate, toRankedCandidate } from "./election.ts"
-import { getElectionPrecedence } from "./policies.ts"
-import { resolveServiceAddresses } from "./service.ts"
+import { compareElectionCandidates, type RankedCandidate, toRankedCandidate } from "./election.ts"
+import { getElectionRankingCriteria } from "./policies.ts"
+import { findLayer2AddressesAndPool } from "./service.ts"
 import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
 
 /**
@@ -33,7 +33,7 @@ export interface ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
   readonly view: ClusterView
-  readonly shared?: SharedAddress | undefined
+  readonly shared?: SharedAddressElection | undefined
 }
 
 /** In a cluster of up to this many nodes, elections consider all nodes, so that their explanations mention every node. */
@@ -43,7 +43,7 @@ const maxUnabridgedNodes = 8
  * Returns the few best-ranked nodes that can affect a Service's election. This costs one hash per speaker. Returns undefined if
  * all nodes must be considered: in a small cluster, and while a node is drained and MetalLB speakers are running.
  */
-export function buildShortlist(input: ElectionInput): ElectionShortlist | undefined {
+export function buildElectionShortlist(input: ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
@@ -55,7 +55,7 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
     if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
-    const reason = findExclusionIfAlive(node, context)
+    const reason = findNodeExclusionAssumingAlive(node, context)
     if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
     else if (reason !== undefined) continue
     else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
@@ -63,16 +63,16 @@ export function buildShortlist(input: ElectionInput): ElectionShortlist | undefi
   }
   const cutoff = candidates[maxLiveSpeakersAhead]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
-  const { claims, spread = [] } = getElectionPrecedence(context.ips[0], context.policies)
+  const { claims, spread = [] } = getElectionRankingCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
   return omitUndefined({ nodes: [...names].sort(), cutoff })
 }
 
 /** Returns true if a changed node must be added to the election's shortlist of best-ranked nodes. `input` has the new state. */
-export function entersShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
+export function belongsOnElectionShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
-  const reason = findExclusionIfAlive(node, context)
+  const reason = findNodeExclusionAssumingAlive(node, context)
   return reason === undefined || reason === "drain-command"
 }
 
@@ -81,21 +81,21 @@ export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: Clus
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function buildContext({ service, endpoints, view, shared }: ElectionInput): ElectionContext | undefined {
-  const found = service && resolveServiceAddresses(service, view)
+function buildContext({ service, endpoints, view, shared }: ElectionInput): Layer2ElectionContext | undefined {
+  const found = service && findLayer2AddressesAndPool(service, view)
   if (service === undefined || found === undefined) return undefined
-  const advertisements = selectAdvertisements(service, found.pool.l2Advertisements)
+  const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
   return advertisements.length === 0
     ? undefined
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
 /** Computes a node's sort key without the policies `sticky` and `spread`. The nodes that they prefer are always shortlisted. */
-const rankNode = ({ ips, advertisements, preferred }: ElectionContext, node: string): RankedCandidate =>
+const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedCandidate =>
   toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
 
 const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
-  cutoff === undefined || compareRanked(ranked, cutoff) < 0
+  cutoff === undefined || compareElectionCandidates(ranked, cutoff) < 0
 
 function insert(best: RankedCandidate[], ranked: RankedCandidate, maxLength: number): void {
   const index = best.findIndex((other) => isBefore(ranked, other))

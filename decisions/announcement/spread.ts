@@ -11,7 +11,7 @@ export interface SpreadPolicyAddress {
 }
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
-export interface SpreadAssignment {
+export interface SpreadPolicyAssignment {
   /**
    * The preferred nodes of each address, in order: its node when all nodes are up, its current node, and the node to fail over
    * to.
@@ -22,7 +22,7 @@ export interface SpreadAssignment {
 }
 
 /** The assignment of addresses to nodes when no address uses the election policy `spread`. */
-export const emptySpreadAssignment: SpreadAssignment = { orders: new Map(), shares: new Map() }
+export const emptySpreadPolicyAssignment: SpreadPolicyAssignment = { orders: new Map(), shares: new Map() }
 
 type Loads = Map<string, number>
 
@@ -35,7 +35,7 @@ type Loads = Map<string, number>
  * A failure therefore moves only the failed node's addresses, and they return when it recovers. Among addresses with
  * the same nodes, the counts of two nodes differ by at most one.
  */
-export function distributeAddresses(entries: readonly SpreadPolicyAddress[]): SpreadAssignment {
+export function spreadAddressesOverNodes(entries: readonly SpreadPolicyAddress[]): SpreadPolicyAssignment {
   const places = new Map<Ip, string>()
   layOut(entries, ({ allowed }) => allowed, new Map(), places)
 

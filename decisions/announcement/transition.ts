@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AdvertisedRoute } from "./route.ts"
-import type { ServiceDecision } from "./service.ts"
+import type { AnnouncementDecision } from "./service.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** How this node announces one Service. At least one protocol is present. */
-export interface Announcement {
+export interface ServiceAnnouncement {
   readonly pool: string
   readonly ips: readonly Ip[]
   readonly bgp?: { readonly routes: readonly AdvertisedRoute[] }
@@ -28,7 +28,7 @@ export type AnnouncementProtocol = "bgp" | "layer2"
  * different pools, a protocol may announce only one of them.
  */
 export function listAnnouncedAddresses(
-  announcement: Announcement | undefined,
+  announcement: ServiceAnnouncement | undefined,
   protocol: AnnouncementProtocol,
 ): readonly Ip[] | undefined {
   const { ips, bgp, layer2 } = announcement ?? {}
@@ -37,32 +37,35 @@ export function listAnnouncedAddresses(
 }
 
 /** A change in this node's announcement of a Service, which the speaker logs or reports as a Kubernetes Event. */
-export type AnnouncementStep =
+export type AnnouncementChangeEvent =
   | {
       readonly kind: "announced"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: Announcement
+      readonly announcement: ServiceAnnouncement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
   /** The Service is no longer announced at all. This is not emitted while either BGP or layer 2 still announces it. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol
-      readonly announcement: Announcement
+      readonly announcement: ServiceAnnouncement
       readonly reason: WithdrawalReason
     }
 
 interface Transition {
   /** The new announcement. It is the same object as before if nothing has changed. */
-  readonly after: Announcement | undefined
-  readonly steps: readonly AnnouncementStep[]
+  readonly after: ServiceAnnouncement | undefined
+  readonly steps: readonly AnnouncementChangeEvent[]
 }
 
 /**
  * Applies an announcement decision to the previous announcement, BGP first. Returns the new announcement and the changes to
  * report. Unlike in MetalLB, nothing is reported if the announcement is unchanged.
  */
-export function applyDecision(before: Announcement | undefined, decision: ServiceDecision): Transition {
+export function applyAnnouncementDecision(
+  before: ServiceAnnouncement | undefined,
+  decision: AnnouncementDecision,
+): Transition {
   switch (decision.kind) {
     case "ignored":
       return { after: undefined, steps: [] }
@@ -73,7 +76,7 @@ export function applyDecision(before: Announcement | undefined, decision: Servic
   }
 }
 
-const buildWithdrawnStep = (announcement: Announcement, reason: WithdrawalReason): AnnouncementStep => ({
+const buildWithdrawnStep = (announcement: ServiceAnnouncement, reason: WithdrawalReason): AnnouncementChangeEvent => ({
   kind: "withdrawn",
   protocol: announcement.layer2 === undefined ? "bgp" : "layer2",
   announcement,
@@ -81,11 +84,11 @@ const buildWithdrawnStep = (announcement: Announcement, reason: WithdrawalReason
 })
 
 function applyProtocolDecisions(
-  before: Announcement | undefined,
-  decision: ServiceDecision & { kind: "considered" },
+  before: ServiceAnnouncement | undefined,
+  decision: AnnouncementDecision & { kind: "considered" },
 ): Transition {
   const { pool, ips, bgp, layer2 } = decision
-  const steps: AnnouncementStep[] = []
+  const steps: AnnouncementChangeEvent[] = []
   let held = before
   if (held !== undefined && !hasSameAddresses(held.ips, ips)) {
     steps.push(buildWithdrawnStep(held, "loadBalancerIPChanged"))
@@ -93,7 +96,12 @@ function applyProtocolDecisions(
   }
 
   if (bgp.decision.kind === "announce") {
-    const next: Announcement = omitUndefined({ pool, ips, layer2: held?.layer2, bgp: { routes: bgp.decision.routes } })
+    const next: ServiceAnnouncement = omitUndefined({
+      pool,
+      ips,
+      layer2: held?.layer2,
+      bgp: { routes: bgp.decision.routes },
+    })
     if (!isSameJson(held?.bgp, next.bgp)) steps.push({ kind: "announced", protocol: "bgp", announcement: next })
     held = next
   } else held = dropProtocol("bgp", held, bgp.decision.reason, steps)
@@ -101,7 +109,7 @@ function applyProtocolDecisions(
   if (layer2.decision.kind === "announce") {
     const { interfaces, interfacesMissing } = layer2.decision
     const announced: Layer2Announcement = omitUndefined({ interfaces, interfacesMissing, ips: decision.layer2Ips })
-    const next: Announcement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
+    const next: ServiceAnnouncement = omitUndefined({ pool, ips, bgp: held?.bgp, layer2: announced })
     if (!isSameJson(held?.layer2, next.layer2)) {
       steps.push({ kind: "announced", protocol: "layer2", announcement: next })
       if (interfacesMissing && interfaces !== "all") steps.push({ kind: "interfaces-missing", ips, interfaces })
@@ -114,10 +122,10 @@ function applyProtocolDecisions(
 
 function dropProtocol(
   protocol: AnnouncementProtocol,
-  held: Announcement | undefined,
+  held: ServiceAnnouncement | undefined,
   reason: WithdrawalReason,
-  steps: AnnouncementStep[],
-): Announcement | undefined {
+  steps: AnnouncementChangeEvent[],
+): ServiceAnnouncement | undefined {
   if (held?.[protocol] === undefined) return held
   const { [protocol]: _, ...rest } = held
   if (held.bgp !== undefined && held.layer2 !== undefined) return rest

@@ -4,12 +4,12 @@ import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
-import { findIneligibleReason } from "./node-eligibility.ts"
+import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
-import { type ElectionInput, entersShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
+import { type ElectionInput, belongsOnElectionShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
 
 /** The differences between two `ClusterView`s that can affect a decision. */
-export interface ViewChange {
+export interface ClusterViewChange {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
   /** The changed nodes that may rank higher in elections than before. */
@@ -25,7 +25,7 @@ const maxChangedNodes = 64
  * Compares two views. Returns "all" if any Service may be affected, and undefined if none is, as when a Node gets a label
  * that no selector reads. A field of `ClusterView` that this file does not know affects all Services.
  */
-export function compareViews(before: ClusterView, after: ClusterView): ViewChange | "all" | undefined {
+export function compareClusterViews(before: ClusterView, after: ClusterView): ClusterViewChange | "all" | undefined {
   if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
   const [readBefore, readAfter] = [createNodeReader(before), createNodeReader(after)]
   const nodes: string[] = []
@@ -49,8 +49,8 @@ export function compareViews(before: ClusterView, after: ClusterView): ViewChang
  * Returns true if a change in the cluster requires a new announcement decision for a Service. `ips` and `shortlist` come from the
  * Service's last decision, and `input` has the new state.
  */
-export function isAffectedByViewChange(
-  { nodes, promoted, addressTags }: ViewChange,
+export function isAffectedByClusterChange(
+  { nodes, promoted, addressTags }: ClusterViewChange,
   { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
   input: ElectionInput,
 ): boolean {
@@ -65,7 +65,7 @@ export function isAffectedByViewChange(
     endpoints?.endpoints.some(({ nodeName = "" }) => nodes.includes(nodeName))
   )
     return true
-  return promoted.some((node) => entersShortlist(node, shortlist, input))
+  return promoted.some((node) => belongsOnElectionShortlist(node, shortlist, input))
 }
 
 const listNodes = ({ nodes, speakers, speakerNodes = new Set() }: ClusterView): readonly string[] => [
@@ -97,7 +97,7 @@ function createNodeReader(view: ClusterView) {
   const { layer2, bgp } = listAdvertisements(snapshot)
   return (node: string) => ({
     isAlive: typeof speakers === "string" || speakers.has(node),
-    ineligibleReason: findIneligibleReason(view, node),
+    ineligibleReason: findNodeIneligibleReason(view, node),
     facts: [
       nodes.has(node),
       hasSpeaker(node, view),

@@ -14,19 +14,22 @@ import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-s
 import { PanelBuilder as StatBuilder } from "@grafana/grafana-foundation-sdk/stat"
 import { PanelBuilder as TableBuilder } from "@grafana/grafana-foundation-sdk/table"
 import { PanelBuilder as GraphBuilder } from "@grafana/grafana-foundation-sdk/timeseries"
-import { type PanelSpec, dashboardRows } from "./panels.ts"
+import { type GrafanaPanelSpec, dashboardRows } from "./panels.ts"
 
 const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
 
 /** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
-export function applyDashboardVariables(expr: string, { isClusterWide }: Pick<PanelSpec, "isClusterWide">): string {
+export function applyDashboardVariables(
+  expr: string,
+  { isClusterWide }: Pick<GrafanaPanelSpec, "isClusterWide">,
+): string {
   const labels = isClusterWide ? 'cluster=~"$cluster"' : 'cluster=~"$cluster", instance=~"$instance"'
   return expr.replaceAll(metric, (name) => `${name}{${labels}}`).replaceAll("}{", ", ")
 }
 
 /** Builds the Grafana dashboard model. */
-export function buildDashboard(): Dashboard {
+export function buildGrafanaDashboard(): Dashboard {
   const builder = new DashboardBuilder("Troupe")
     .uid("troupe")
     .description("Announced addresses, pool usage and BGP session states")
@@ -55,7 +58,7 @@ const buildVariable = (label: string, title: string) =>
     .allValue(".*")
     .current({ selected: true, text: "All", value: "$__all" })
 
-function buildPanel(spec: PanelSpec) {
+function buildPanel(spec: GrafanaPanelSpec) {
   const { title, description, unit = "short", emptyText = "Nothing reported" } = spec
   const panel = createPanelBuilder(spec)
     .title(title)
@@ -75,7 +78,7 @@ function buildPanel(spec: PanelSpec) {
   return panel
 }
 
-function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }: PanelSpec) {
+function createPanelBuilder({ shows, redFrom, redBelow, valueNames, width = 8 }: GrafanaPanelSpec) {
   if (shows === "graph") return new GraphBuilder().span(12).height(8).min(0)
   if (shows === "table") {
     const hidden = { excludeByName: { Time: true, Value: true } }

@@ -3,19 +3,19 @@ import { apiGroup } from "../../common/api-group.ts"
 // Defines the panels of the Grafana dashboard. `dashboard.ts` converts them to Grafana's JSON.
 
 /** A PromQL query of a Grafana panel. */
-export interface PanelQuery {
+export interface GrafanaPanelQuery {
   readonly expr: string
   /** The series name. `{{label}}` is replaced by the label's value. */
   readonly legend: string
 }
 
-export interface PanelSpec {
+export interface GrafanaPanelSpec {
   readonly title: string
   /** The panel's description in Grafana. */
   readonly description: string
   /** The panel type: one number per series (`now`), one row per series (`table`), or a time series (`graph`). */
   readonly shows: "now" | "table" | "graph"
-  readonly queries: readonly PanelQuery[]
+  readonly queries: readonly GrafanaPanelQuery[]
   /** Grafana's name of the unit. */
   readonly unit?: string
   /** True for a cluster-wide panel that ignores the instance variable. */
@@ -34,10 +34,10 @@ export interface PanelSpec {
 
 export interface DashboardRow {
   readonly title: string
-  readonly panels: readonly PanelSpec[]
+  readonly panels: readonly GrafanaPanelSpec[]
 }
 
-const defineQuery = (expr: string, legend: string): readonly PanelQuery[] => [{ expr, legend }]
+const defineQuery = (expr: string, legend: string): readonly GrafanaPanelQuery[] => [{ expr, legend }]
 
 export const dashboardRows: readonly DashboardRow[] = [
   {

@@ -3,7 +3,7 @@ import { homedir } from "node:os"
 import path from "node:path"
 
 /** Creates and returns a cache directory for downloads and compressed layers. It is safe to delete between builds. */
-export function getCacheDirectory(...names: readonly string[]): string {
+export function ensureImageCacheDirectory(...names: readonly string[]): string {
   const root = process.env["XDG_CACHE_HOME"] || path.join(homedir(), ".cache")
   const directory = path.join(root, "troupe", "image", ...names)
   fs.mkdirSync(directory, { recursive: true })

@@ -2,16 +2,22 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { fetchDebianFiles } from "./debian.ts"
-import { type LayerFile, buildLayerTar } from "./layer.ts"
+import { type ImageLayerFile, buildLayerTar } from "./layer.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
-import { type Platform, type PlatformImage, writeArchive } from "./oci.ts"
-import { bundleProgram, entrypoint, fetchKoffiFiles, nodeArchitecture, buildLauncherFiles } from "./program.ts"
-import { placeholderRepository } from "./repository.ts"
+import { type OciPlatform, type PlatformImage, writeOciArchive } from "./oci.ts"
+import {
+  bundleTroupeProgram,
+  imageEntrypoint,
+  fetchKoffiFiles,
+  nodeJsArchitectureNames,
+  buildLauncherFiles,
+} from "./program.ts"
+import { placeholderImageRepository } from "./repository.ts"
 
 const project = fileURLToPath(new URL("../..", import.meta.url)).replace(/\/$/, "")
 
 /** The platforms for which the image can be built. */
-export const platforms: readonly Platform[] = [
+export const supportedImagePlatforms: readonly OciPlatform[] = [
   { os: "linux", architecture: "amd64" },
   { os: "linux", architecture: "arm64" },
 ]
@@ -25,7 +31,7 @@ export interface BuiltImage {
 }
 
 /** Returns the image reference for the version in package.json. */
-export function getImageName(repository = placeholderRepository): string {
+export function getImageName(repository = placeholderImageRepository): string {
   const { version } = JSON.parse(fs.readFileSync(path.join(project, "package.json"), "utf8")) as { version: string }
   return `${repository}:${version}`
 }
@@ -33,10 +39,10 @@ export function getImageName(repository = placeholderRepository): string {
 /** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
 export async function buildImage(
   file: string,
-  wanted: readonly Platform[] = platforms,
+  wanted: readonly OciPlatform[] = supportedImagePlatforms,
   name = getImageName(),
 ): Promise<BuiltImage> {
-  const program = [...(await bundleProgram(project)), ...buildLauncherFiles()]
+  const program = [...(await bundleTroupeProgram(project)), ...buildLauncherFiles()]
   const images: PlatformImage[] = []
   for (const platform of wanted) {
     images.push({
@@ -48,11 +54,11 @@ export async function buildImage(
           tar: await buildLayerTar([...program, ...(await fetchKoffiFiles(project, platform))]),
         },
       ],
-      entrypoint,
+      entrypoint: imageEntrypoint,
       environment: ["PATH=/bin:/", "NODE_ENV=production"],
     })
   }
-  return { file, name, digest: await writeArchive(file, name, images) }
+  return { file, name, digest: await writeOciArchive(file, name, images) }
 }
 
 /**
@@ -62,9 +68,12 @@ export async function buildImage(
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
 /** Returns the layer with Node and its libraries, which seldom changes. */
-async function buildRuntimeFiles({ architecture }: Platform): Promise<LayerFile[]> {
-  const node = await fetchNpmFiles(project, `node-linux-${nodeArchitecture[architecture]}`, ["bin/node", "LICENSE"])
-  const text = (path: string, content: string): LayerFile => ({ path, content: Buffer.from(content) })
+async function buildRuntimeFiles({ architecture }: OciPlatform): Promise<ImageLayerFile[]> {
+  const node = await fetchNpmFiles(project, `node-linux-${nodeJsArchitectureNames[architecture]}`, [
+    "bin/node",
+    "LICENSE",
+  ])
+  const text = (path: string, content: string): ImageLayerFile => ({ path, content: Buffer.from(content) })
   return [
     {
       path: "bin/node",

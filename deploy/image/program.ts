@@ -2,15 +2,15 @@ import fs from "node:fs"
 import { builtinModules } from "node:module"
 import path from "node:path"
 import { build, type BuildOptions, type Plugin } from "esbuild"
-import { callSitesFile } from "../../daemon/log-caller.ts"
-import { buildPageFiles } from "../../ui/web/page-files.ts"
-import type { LayerFile } from "./layer.ts"
+import { logCallSitesFile } from "../../daemon/log-caller.ts"
+import { buildDashboardAssets } from "../../ui/web/page-files.ts"
+import type { ImageLayerFile } from "./layer.ts"
 import { findLogCallSites } from "./log-call-sites.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
-import type { Platform } from "./oci.ts"
+import type { OciPlatform } from "./oci.ts"
 
 /** Node's name of an architecture, which npm packages use. */
-export const nodeArchitecture = { amd64: "x64", arm64: "arm64" }
+export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
 
 /** The directory of the bundle in the image. */
 const bundleDirectory = "app"
@@ -24,7 +24,7 @@ export const licencesFile = "usr/share/doc/troupe/copyright"
  */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */
-export const entrypoint: readonly string[] = ["/start"]
+export const imageEntrypoint: readonly string[] = ["/start"]
 
 /**
  * The entry points. Each is bundled separately, because loading fifty small shared chunks took a tenth of a speaker's
@@ -75,7 +75,7 @@ const nodeModules: Plugin = {
 }
 
 /** Bundles Troupe and its libraries, which saves 60 MB over running the sources. Identifiers are kept for stack traces. */
-export async function bundleProgram(project: string): Promise<LayerFile[]> {
+export async function bundleTroupeProgram(project: string): Promise<ImageLayerFile[]> {
   const options = {
     absWorkingDir: project,
     outdir: bundleDirectory,
@@ -111,10 +111,10 @@ export async function bundleProgram(project: string): Promise<LayerFile[]> {
   return [
     ...scripts.map((file) => ({ path: path.relative(project, file.path), content: file.contents })),
     {
-      path: `${bundleDirectory}/${callSitesFile}`,
+      path: `${bundleDirectory}/${logCallSitesFile}`,
       content: Buffer.from(JSON.stringify(Object.fromEntries(callSites))),
     },
-    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildPageFiles())) },
+    { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },
     {
       path: licencesFile,
       content: collectLicences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
@@ -144,16 +144,16 @@ function collectLicences(project: string, inputs: readonly string[]): Buffer {
 }
 
 /** The native part of koffi, which makes system calls. Its JavaScript is in the bundle. */
-export async function fetchKoffiFiles(project: string, { architecture }: Platform): Promise<LayerFile[]> {
-  const arch = nodeArchitecture[architecture]
+export async function fetchKoffiFiles(project: string, { architecture }: OciPlatform): Promise<ImageLayerFile[]> {
+  const arch = nodeJsArchitectureNames[architecture]
   const name = `@koromix/koffi-linux-${arch}`
   const files = await fetchNpmFiles(project, name, ["package.json", "index.js", `linux_${arch}/koffi.node`])
   return [...files].map(([file, content]) => ({ path: `${bundleDirectory}/node_modules/${name}/${file}`, content }))
 }
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
-export function buildLauncherFiles(): LayerFile[] {
-  const createLauncher = (name: string, script: string): LayerFile => ({
+export function buildLauncherFiles(): ImageLayerFile[] {
+  const createLauncher = (name: string, script: string): ImageLayerFile => ({
     path: name,
     isExecutable: true,
     content: Buffer.from(`#!${node.join(" ")}\n${script}\n`),

@@ -2,8 +2,8 @@
  * The image repository in a checkout. The top-level domain `.invalid` never resolves (RFC 6761 §6.4), so a node that lacks the
  * image cannot pull an untrusted one. `npm run release -- --repository` replaces it.
  */
-export const placeholderRepository = "troupe.invalid/troupe"
+export const placeholderImageRepository = "troupe.invalid/troupe"
 
 /** Returns true for a repository with a registry host and no tag. Without a host, nodes would pull from a default registry. */
-export const isQualifiedRepository = (text: string): boolean =>
+export const isQualifiedImageRepository = (text: string): boolean =>
   /^(?=[^/]*[.:]|localhost\/)[a-z\d][a-z\d.-]*(:\d+)?(\/[a-z\d][a-z\d._-]*)+$/.test(text)

@@ -5,9 +5,9 @@ import { fileURLToPath } from "node:url"
 import { Command } from "commander"
 import { writeAtomically } from "../image/cache.ts"
 import { fetchDebianFiles } from "../image/debian.ts"
-import { buildImage, getImageName, platforms } from "../image/image.ts"
-import { isQualifiedRepository, placeholderRepository } from "../image/repository.ts"
-import { buildChartArchive, buildCommandArchive, renderManifests, readPackageJson } from "./files.ts"
+import { buildImage, getImageName, supportedImagePlatforms } from "../image/image.ts"
+import { isQualifiedImageRepository, placeholderImageRepository } from "../image/repository.ts"
+import { buildChartArchive, buildCliNpmPackage, renderManifests, readPackageJson } from "./files.ts"
 import { buildSbom } from "./sbom.ts"
 
 // The entry point of `npm run release`.
@@ -16,12 +16,12 @@ const { version } = readPackageJson(project)
 const command = new Command("npm run release --")
   .description(`Build all files of release ${version}`)
   .option("--output <directory>", "output directory; other files in it are kept", "dist")
-  .option("--repository <name>", "image repository for the chart and the manifests", placeholderRepository)
+  .option("--repository <name>", "image repository for the chart and the manifests", placeholderImageRepository)
   .showHelpAfterError()
   .parse()
 const { output, repository } = command.opts<{ output: string; repository: string }>()
 
-if (!isQualifiedRepository(repository)) {
+if (!isQualifiedImageRepository(repository)) {
   command.error(
     `--repository ${repository} must be a lowercase registry host and path without a tag, as in registry.example/troupe.`,
   )
@@ -33,13 +33,13 @@ try {
 }
 
 const image = `troupe-${version}-image.tar`
-await buildImage(path.join(output, image), platforms, getImageName(repository))
+await buildImage(path.join(output, image), supportedImagePlatforms, getImageName(repository))
 const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles("arm64"))]
 const files = {
   [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),
   [`troupe-${version}.yaml`]: renderManifests(project, repository),
   [`troupe-${version}-fence-dead-nodes.yaml`]: fs.readFileSync(path.join(project, "deploy/fence-dead-nodes.yaml")),
-  [`troupe-command-${version}.tgz`]: await buildCommandArchive(project),
+  [`troupe-command-${version}.tgz`]: await buildCliNpmPackage(project),
   [`troupe-${version}.cdx.json`]: buildSbom(project, debian),
 }
 for (const [name, content] of Object.entries(files)) writeAtomically(path.join(output, name), Buffer.from(content))
@@ -50,6 +50,6 @@ const checksums = [image, ...Object.keys(files)]
   .join("")
 writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
-if (repository === placeholderRepository) {
+if (repository === placeholderImageRepository) {
   console.error(`Nodes cannot pull ${getImageName()}. Import ${image} on each node, or set --repository.`)
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { createHash } from "node:crypto"
-import type { LayerFile } from "../image/layer.ts"
+import type { ImageLayerFile } from "../image/layer.ts"
 
 interface Bom {
   readonly metadata: object
@@ -12,7 +12,7 @@ interface Bom {
  * Builds a CycloneDX SBOM of the npm and Debian packages. It has no timestamp or random serial number, so it is
  * reproducible.
  */
-export function buildSbom(project: string, debian: readonly LayerFile[]): string {
+export function buildSbom(project: string, debian: readonly ImageLayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
   const sbom = JSON.parse(
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
@@ -26,7 +26,7 @@ export function buildSbom(project: string, debian: readonly LayerFile[]): string
 }
 
 /** Converts a dpkg record in the image to an SBOM component. Other files yield none. */
-function toDebianComponents(file: LayerFile): readonly object[] {
+function toDebianComponents(file: ImageLayerFile): readonly object[] {
   if (!file.path.startsWith("var/lib/dpkg/status.d/") || !("content" in file)) return []
   const record = Buffer.from(file.content).toString("utf8")
   const readField = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(record)?.[1] ?? ""

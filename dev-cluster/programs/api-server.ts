@@ -14,12 +14,12 @@ import {
 import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { loadCluster } from "../../kubernetes/client/load.ts"
-import { isInstalled } from "../../lab/run.ts"
+import { loadApiServerClient } from "../../kubernetes/client/load.ts"
+import { isProgramInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
-import type { ApiCall } from "../roles.ts"
-import { buildAuditArguments, readAuditedCalls } from "./audit.ts"
-import { getProgramPath, findMissingBuildPrerequisite } from "./build.ts"
+import type { KubernetesApiCall } from "../roles.ts"
+import { buildAuditArguments, readAuditedApiCalls } from "./audit.ts"
+import { getClusterBinaryPath, findMissingBuildPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
@@ -40,10 +40,10 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       ? { etcd, kubeApiServer: async () => server }
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
-  if (!(await isInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
+  if (!(await isProgramInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
   const reason = findMissingBuildPrerequisite()
   return reason === undefined
-    ? { etcd: "etcd", kubeApiServer: () => getProgramPath("kube-apiserver") }
+    ? { etcd: "etcd", kubeApiServer: () => getClusterBinaryPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
 }
 
@@ -51,7 +51,7 @@ export interface KubeApiServer {
   /** Path of the administrator's kubeconfig. */
   readonly kubeconfig: string
   /** Returns the distinct API calls of controller and speaker from the audit log. */
-  readonly calls: () => readonly ApiCall[]
+  readonly calls: () => readonly KubernetesApiCall[]
   /** Copies etcd's data. The returned function stops both servers, and starts them again from this copy. */
   readonly snapshot: () => () => Promise<void>
   readonly stop: () => Promise<void>
@@ -86,7 +86,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
   }
   try {
     children.push(startEtcd(found.etcd, directory))
-    const [token = ""] = writeCredentials(directory, [adminUser]).values()
+    const [token = ""] = writeApiServerCredentials(directory, [adminUser]).values()
     const audit = buildAuditArguments(directory)
     // Retry with a new port, because another process may bind the free port before the API server does.
     for (let attempt = 1; ; attempt++) {
@@ -107,7 +107,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
           if (!(await tryStart())) throw createStartError(directory)
         }
       }
-      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedCalls(directory) }
+      if (await tryStart()) return { kubeconfig, stop, snapshot, calls: () => readAuditedApiCalls(directory) }
       if (attempt === portAttempts) throw createStartError(directory)
     }
   } catch (error) {
@@ -165,7 +165,7 @@ export interface ApiUser {
 export const adminUser: ApiUser = { name: "admin", group: "system:masters" }
 
 /** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */
-export function writeCredentials(directory: string, users: readonly ApiUser[]): ReadonlyMap<string, string> {
+export function writeApiServerCredentials(directory: string, users: readonly ApiUser[]): ReadonlyMap<string, string> {
   const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey
   const pem = key.export({ type: "pkcs1", format: "pem" })
   writeFileSync(path.join(directory, "service-account.key"), pem, { mode: 0o600 })
@@ -175,8 +175,8 @@ export function writeCredentials(directory: string, users: readonly ApiUser[]): 
   return tokens
 }
 
-/** Returns the flags that all test API servers share. `directory` holds the files of `writeCredentials`. */
-export const buildServerArguments = (directory: string): readonly string[] => [
+/** Returns the flags that all test API servers share. `directory` holds the files of `writeApiServerCredentials`. */
+export const buildApiServerArguments = (directory: string): readonly string[] => [
   `--cert-dir=${directory}/certificates`,
   "--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112",
   "--service-account-issuer=https://kubernetes.default.svc",
@@ -193,7 +193,7 @@ const buildLoopbackArguments = (port: number): readonly string[] => [
   `--secure-port=${port}`,
   "--endpoint-reconciler-type=none",
   "--authorization-mode=RBAC",
-  ...buildServerArguments("."),
+  ...buildApiServerArguments("."),
 ]
 
 function launch(command: string, args: readonly string[], directory: string, name: string): ChildProcess {
@@ -215,7 +215,7 @@ async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig
   const isWritten = () => existsSync(certificate) && readFileSync(certificate, "utf8").includes("END CERTIFICATE")
   await pollUntil("the API server's certificate", startWithinMs, async () => hasExited(child) || isWritten())
   if (hasExited(child)) return false
-  const cluster = await loadCluster({ kubeconfig })
+  const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   try {
     await pollUntil("the API server to be ready", startWithinMs, async () => {

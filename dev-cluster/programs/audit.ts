@@ -3,7 +3,7 @@ import path from "node:path"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { systemNamespace } from "../../lab/objects.ts"
-import type { ApiCall } from "../roles.ts"
+import type { KubernetesApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"
 const logFile = "audit.log"
@@ -23,8 +23,8 @@ export function buildAuditArguments(directory: string): readonly string[] {
 }
 
 /** Returns the distinct API calls of controller and speaker from the audit log. */
-export function readAuditedCalls(directory: string): readonly ApiCall[] {
-  const calls = new Map<string, ApiCall>()
+export function readAuditedApiCalls(directory: string): readonly KubernetesApiCall[] {
+  const calls = new Map<string, KubernetesApiCall>()
   for (const line of readFileSync(path.join(directory, logFile), "utf8").split("\n").filter(Boolean)) {
     const event = getObjectAt(JSON.parse(line))
     const target = getObjectAt(event, "objectRef")
@@ -35,7 +35,7 @@ export function readAuditedCalls(directory: string): readonly ApiCall[] {
     // A server-side apply that creates an object is logged as `patch`, but needs the `create` permission too.
     const isCreated = verb === "patch" && getObjectAt(event, "responseStatus")["code"] === 201
     for (const requiredVerb of isCreated ? [verb, "create"] : [verb]) {
-      const call: ApiCall = omitUndefined({
+      const call: KubernetesApiCall = omitUndefined({
         account: asString(getObjectAt(event, "user")["username"]).slice(accountPrefix.length),
         verb: requiredVerb,
         group: asString(target["apiGroup"]),

@@ -1,6 +1,6 @@
 import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
-import { buildIfMain, getFastBuildFlags, defineGoPrograms } from "./go-build.ts"
+import { buildBinariesIfMainModule, getFastGoBuildFlags, createGoBinaryBuilder } from "./go-build.ts"
 
 /**
  * Builds Kubernetes and Helm from their Go modules, once per machine, into a cache. `node bin/with-node.mjs
@@ -8,7 +8,7 @@ import { buildIfMain, getFastBuildFlags, defineGoPrograms } from "./go-build.ts"
  */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
-export type ProgramName = (typeof kubernetes)[number] | "helm" | "pause"
+export type ClusterBinaryName = (typeof kubernetes)[number] | "helm" | "pause"
 
 const modules = readFileSync(path.join(import.meta.dirname, "go.mod"), "utf8")
 const readModuleVersion = (module: string): string => new RegExp(`^\\s*${module} (v\\S+)`, "m").exec(modules)?.[1] ?? ""
@@ -28,11 +28,11 @@ const stamped = {
   "helm.sh/helm/v3/pkg/lint/rules.k8sVersionMinor": minor,
 }
 
-export const kubernetesPrograms = defineGoPrograms({
+export const clusterBinaryBuilder = createGoBinaryBuilder({
   directory: import.meta.dirname,
   name: `kubernetes-${kubernetesVersion}`,
   sources: ["go.mod", "go.sum", "main.go", "pause/main.go"],
-  flags: getFastBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
+  flags: getFastGoBuildFlags(Object.entries(stamped).map(([name, value]) => `-X ${name}=${value}`)),
   // These packages build the binaries `cluster`, `pause` and `helm`.
   packages: [".", "./pause", "helm.sh/helm/v3/cmd/helm"],
   finish(directory) {
@@ -41,10 +41,10 @@ export const kubernetesPrograms = defineGoPrograms({
 })
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
-export const findMissingBuildPrerequisite = kubernetesPrograms.findMissingPrerequisite
-export const areProgramsBuilt = kubernetesPrograms.isBuilt
+export const findMissingBuildPrerequisite = clusterBinaryBuilder.findMissingPrerequisite
+export const areClusterBinariesBuilt = clusterBinaryBuilder.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
-export const getProgramPath = async (name: ProgramName): Promise<string> =>
-  path.join(await kubernetesPrograms.directory(), name)
+export const getClusterBinaryPath = async (name: ClusterBinaryName): Promise<string> =>
+  path.join(await clusterBinaryBuilder.directory(), name)
 
-await buildIfMain(import.meta.url, "Kubernetes", kubernetesPrograms)
+await buildBinariesIfMainModule(import.meta.url, "Kubernetes", clusterBinaryBuilder)

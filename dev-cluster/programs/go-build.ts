@@ -20,7 +20,7 @@ export interface GoModule {
   readonly finish?: (directory: string) => void
 }
 
-export interface GoPrograms {
+export interface GoBinaryBuilder {
   /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
   readonly findMissingPrerequisite: () => string | undefined
   /** Returns true if the binaries are cached. */
@@ -30,14 +30,14 @@ export interface GoPrograms {
 }
 
 /** Returns `go build` flags that speed up the build by omitting symbols, debug information and inlining. */
-export const getFastBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
+export const getFastGoBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
   "-trimpath",
   `-ldflags=${["-s -w", ...stamps].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
 /** Returns functions that build a Go module's binaries on demand and check the build cache. This call builds nothing. */
-export function defineGoPrograms(module: GoModule): GoPrograms {
+export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   const read = (file: string) => readFileSync(path.join(module.directory, file), "utf8")
 
   function getCachePath(): string {
@@ -85,10 +85,10 @@ export function defineGoPrograms(module: GoModule): GoPrograms {
 }
 
 /** Builds the binaries and prints their directory if the module at `url` is the script that Node.js was started with. */
-export async function buildIfMain(
+export async function buildBinariesIfMainModule(
   url: string,
   description: string,
-  { findMissingPrerequisite, directory }: GoPrograms,
+  { findMissingPrerequisite, directory }: GoBinaryBuilder,
 ): Promise<void> {
   if (url !== pathToFileURL(process.argv[1] ?? "").href) return
   const reason = findMissingPrerequisite()

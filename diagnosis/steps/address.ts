@@ -7,16 +7,16 @@ import {
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
 import { quoteText } from "../../common/plain-text.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
-import { findStatusConflict } from "../flapping.ts"
-import { findMisplacedResource } from "../misplaced.ts"
+import { findCompetingStatusWriter } from "../flapping.ts"
+import { findResourceInWrongNamespace } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
-export function checkAddress(input: DiagnosisInput): readonly ServiceCheck[] {
+export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceCheck[] {
   const { allocation } = input
-  const conflict = findStatusConflict(input)
+  const conflict = findCompetingStatusWriter(input)
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
   const addresses = listServiceAddresses(input)
   if (addresses.length > 0 || allocation.kind === "other-class")
@@ -124,7 +124,7 @@ function explainReason(
   switch (last.kind) {
     case "no-pools":
       return (
-        findMisplacedResource(input, ["IPAddressPool"]) ?? {
+        findResourceInWrongNamespace(input, ["IPAddressPool"]) ?? {
           cause: "no-pools",
           reason: "there is no IPAddressPool",
           fix: [
@@ -191,7 +191,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       return explainExhaustedPools(input, [refusal])
     case "pool-unknown":
       return (
-        findMisplacedResource(input, ["IPAddressPool"], refusal.pool) ?? {
+        findResourceInWrongNamespace(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
           reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [

@@ -5,16 +5,16 @@ import type { ProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
-import { explainUnannounced } from "./unannounced/explain.ts"
-import { listCandidates } from "./unannounced/reasons.ts"
-import { explainSessionDownCondition, explainSessionsDown } from "./sessions.ts"
+import { explainUnannouncedService } from "./unannounced/explain.ts"
+import { listElectionCandidates } from "./unannounced/reasons.ts"
+import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessions.ts"
 
 /** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
 export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0) {
     const effect = describeUnreachableAddresses(listServiceAddresses(input))
-    return [buildFailedCheck({}, { ...explainUnannounced(input), effect })]
+    return [buildFailedCheck({}, { ...explainUnannouncedService(input), effect })]
   }
   const byBgp = bgp.length === 0 ? [] : [checkSessions(input, plan)]
   if (layer2 === undefined) {
@@ -24,7 +24,7 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
       : [buildFailedCheck({}, { ...missing, effect: "is announced by BGP only" }), ...byBgp]
   }
   const { node } = layer2
-  const standby = listCandidates(verdicts.get(node)).filter((other) => other !== node)
+  const standby = listElectionCandidates(verdicts.get(node)).filter((other) => other !== node)
   return [
     buildPassedCheck(
       { node },
@@ -37,10 +37,10 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
 function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): ServiceCheck {
   const { sessions = [], service, announced } = input
   const [first] = sessions
-  if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainSessionsDown(input, first))
+  if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainBgpSessionsDown(input, first))
   const condition = service.conditions?.[reachableCondition.type]
   if (first === undefined && condition?.status === reachableCondition.status && condition.reason === "NoSession")
-    return buildFailedCheck({}, explainSessionDownCondition(input, condition.message))
+    return buildFailedCheck({}, explainBgpSessionDownCondition(input, condition.message))
   const up = sessions.filter(({ state }) => state === "established")
   const peers = up.length > 0 ? up.map(({ peer }) => peer) : announced.bgp.flatMap((route) => route.peers)
   return buildPassedCheck({}, `by ${formatList(nextHops.map(({ node }) => node))} to ${formatList(deduplicate(peers))}`)

@@ -1,19 +1,19 @@
 import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ObservedReply } from "../observations.ts"
-import { getObservation } from "../checks.ts"
+import type { ObservedNeighborReply } from "../observations.ts"
+import { getProbeObservation } from "../checks.ts"
 import { listNodeInterfaces } from "../subnets.ts"
 import { formatList, formatSysctlName, deduplicate } from "../text.ts"
-import type { ResolutionAttempt } from "./unanswered.ts"
+import type { NeighborResolutionAttempt } from "./unanswered.ts"
 
 /** Finds a host other than the announcing node that answers ARP or NDP for the address. */
 export function findAddressConflict(
   input: DiagnosisInput,
   leader: string,
-  resolutions: readonly ResolutionAttempt[],
+  resolutions: readonly NeighborResolutionAttempt[],
 ): DiagnosisFinding | undefined {
-  const findNode = ({ mac, node }: ObservedReply) =>
+  const findNode = ({ mac, node }: ObservedNeighborReply) =>
     [leader, ...input.speakers].find((name) => listNodeInterfaces(input, name).some((link) => link.mac === mac)) ?? node
   const replies = resolutions.flatMap(({ address, byBroadcast }) =>
     byBroadcast.replies.map((reply) => ({ address, mac: reply.mac, node: findNode(reply) })),
@@ -32,7 +32,7 @@ export function findAddressConflict(
 }
 
 function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
-  const neighbours = input.speakers.flatMap((node) => getObservation(input, node, "interfaces")?.neighbours ?? [])
+  const neighbours = input.speakers.flatMap((node) => getProbeObservation(input, node, "interfaces")?.neighbours ?? [])
   const addresses = deduplicate(
     neighbours.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )

@@ -1,8 +1,14 @@
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ObservedEndpoint } from "../observations.ts"
+import type { EndpointConnectionResult } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
-import { buildFailedCheck, buildUnprobedCheck, buildPassedCheck, getObservation, buildUnknownCheck } from "../checks.ts"
+import {
+  buildFailedCheck,
+  buildMissingProbeResultCheck,
+  buildPassedCheck,
+  getProbeObservation,
+  buildUnknownCheck,
+} from "../checks.ts"
 import { isSameFamily } from "../subnets.ts"
 import {
   listServiceAddresses,
@@ -19,8 +25,8 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
   return announcers.flatMap((node) => {
-    const observation = getObservation(input, node, "endpoints")
-    if (observation === undefined) return buildUnprobedCheck(input, node, "endpoints", { node })
+    const observation = getProbeObservation(input, node, "endpoints")
+    if (observation === undefined) return buildMissingProbeResultCheck(input, node, "endpoints", { node })
     const used = observation.endpoints.filter(
       (endpoint) =>
         endpoint.ready &&
@@ -41,7 +47,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
         ),
         ...checks,
       ]
-    // Having no ready endpoint is not a failure here, because terminating ones may still serve. `checkIngress` tests that.
+    // Having no ready endpoint is not a failure here, because terminating ones may still serve. `checkServicePortsReachable` tests that.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }
@@ -50,7 +56,7 @@ function explainEndpointFailure(
   input: DiagnosisInput,
   from: string,
   port: number,
-  all: readonly ObservedEndpoint[],
+  all: readonly EndpointConnectionResult[],
 ): DiagnosisFinding {
   const { namespace } = input.service
   const bad = all.filter(({ outcome }) => outcome !== "accepted")
@@ -86,8 +92,8 @@ function explainEndpointFailure(
       evidence: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
-  const acceptsLocally = ({ node = "", address }: ObservedEndpoint) =>
-    getObservation(input, node, "endpoints")?.endpoints.some(
+  const acceptsLocally = ({ node = "", address }: EndpointConnectionResult) =>
+    getProbeObservation(input, node, "endpoints")?.endpoints.some(
       (endpoint) => endpoint.address === address && endpoint.port === port && endpoint.outcome === "accepted",
     )
   if (bad.some(acceptsLocally))

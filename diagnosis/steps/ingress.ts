@@ -1,30 +1,30 @@
-import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { PortObservation, ServicePort } from "../observations.ts"
+import type { PortProbeResult, ServicePort } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
-  buildUnprobedCheck,
+  buildMissingProbeResultCheck,
   buildPassedCheck,
-  getObservation,
+  getProbeObservation,
   buildUnknownCheck,
   buildUntestableCheck,
 } from "../checks.ts"
-import { findAttachedInterfaces, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import { findInterfacesInSubnet, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
 import {
   listServiceAddresses,
   formatList,
   formatPorts,
   describeUnreachableAddresses,
   deduplicate,
-  usesProtocol,
+  isAddressAnnouncedBy,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
 import { collectRouterProbes } from "./routes.ts"
 
-type Probe = PortObservation & { readonly from: string }
+type Probe = PortProbeResult & { readonly from: string }
 
 /** One way by which client traffic reaches one address: an announcing node, or a router. */
 interface Path {
@@ -62,7 +62,7 @@ export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[
 }
 
 /** Checks each port of each address on each announcing node and through each router. */
-export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkServicePortsReachable(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const { leader, resolvers, nextHops } = plan
   const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
@@ -72,21 +72,21 @@ export function checkIngress(input: DiagnosisInput, plan: ProbePlan): readonly S
     if (probers.length === 0)
       return [buildUntestableCheck(subject, untestable, `no other node is on the same segment as ${node} to probe it`)]
     return probers.flatMap((from) => {
-      const probes = getObservation(input, from, probeName)?.filter((probe) => probe.address === address)
-      if (probes === undefined) return buildUnprobedCheck(input, from, probeName, subject)
+      const probes = getProbeObservation(input, from, probeName)?.filter((probe) => probe.address === address)
+      if (probes === undefined) return buildMissingProbeResultCheck(input, from, probeName, subject)
       return checkPath({ kind, subject, name: node, probes: probes.map((probe) => ({ ...probe, from })) })
     })
   }
   const direct = listServiceAddresses(input).flatMap((address) => {
     const hasResolved = (node: string) =>
-      getObservation(input, node, "answerers")?.some(
+      getProbeObservation(input, node, "answerers")?.some(
         (resolution) => resolution.address === address && resolution.byBroadcast.replies.length > 0,
       )
     return [
-      ...(leader === undefined || !usesProtocol(input, address, "layer2")
+      ...(leader === undefined || !isAddressAnnouncedBy(input, address, "layer2")
         ? []
         : checkNode("layer2", leader, address, resolvers.filter(hasResolved))),
-      ...(usesProtocol(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
+      ...(isAddressAnnouncedBy(input, address, "bgp") ? nextHops : []).flatMap(({ node, prober }) => {
         const canProbe = prober !== undefined && !isProbeInapplicable(input, prober, "nextHop")
         return checkNode("next-hop", node, address, canProbe ? [prober] : [])
       }),
@@ -166,7 +166,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
     reason: symptom,
     commands: [{ text: `On ${node}`, run: `tcpdump -ni any host ${address}` }],
   } as const
-  if (protocol === "UDP" && unreachable?.reason === icmpReasons.portClosed)
+  if (protocol === "UDP" && unreachable?.reason === icmpErrorTexts.portClosed)
     return {
       ...uncertain,
       cause: "udp-port-closed",
@@ -221,7 +221,7 @@ function findSegmentProblem(
       ],
     }
   }
-  const isAttached = [node, probe.from].some((name) => findAttachedInterfaces(input, name, address).length > 0)
+  const isAttached = [node, probe.from].some((name) => findInterfacesInSubnet(input, name, address).length > 0)
   if (isAttached || probes.some(({ outcome }) => outcome === "accepted")) return undefined
   return {
     cause: "pool-outside-node-subnets",

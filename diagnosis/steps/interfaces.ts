@@ -3,7 +3,7 @@ import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
-import { findAttachedInterfaces, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
+import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
 import { formatList, describeUnreachableAddresses } from "../text.ts"
 
 /** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
@@ -38,7 +38,7 @@ function explainUnusableInterface(input: DiagnosisInput, node: string, address: 
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
   const selected = listNodeInterfaces(input, node).filter(({ name }) => names === "all" || names.includes(name))
   if (names !== "all" && selected.length === 0) return describeMissingInterface(input, node, names)
-  const attached = selected.filter((link) => findAttachedInterfaces(input, node, address).includes(link))
+  const attached = selected.filter((link) => findInterfacesInSubnet(input, node, address).includes(link))
   const needed = attached.length > 0 ? attached : selected
   const [link] = needed
   if (link === undefined || needed.some(canAnswer)) return undefined

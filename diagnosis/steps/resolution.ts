@@ -6,52 +6,55 @@ import type { DiagnosisInput } from "../input.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
-  buildUnprobedCheck,
+  buildMissingProbeResultCheck,
   buildPassedCheck,
-  getObservation,
+  getProbeObservation,
   buildUnknownCheck,
   buildUntestableCheck,
 } from "../checks.ts"
-import { findAttachedInterfaces, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
-import { listServiceAddresses, formatList, deduplicate, usesProtocol } from "../text.ts"
+import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
+import { listServiceAddresses, formatList, deduplicate, isAddressAnnouncedBy } from "../text.ts"
 import { findAddressConflict } from "./conflicts.ts"
 import { findInterfaceProblem } from "./interfaces.ts"
-import { explainNoLayer2 } from "./unannounced/layer2.ts"
-import { explainReportedLoss, type ResolutionAttempt, explainUnansweredRequests } from "./unanswered.ts"
+import { explainNoLayer2Announcement } from "./unannounced/layer2.ts"
+import { explainUnreachableCondition, type NeighborResolutionAttempt, explainUnansweredRequests } from "./unanswered.ts"
 
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
-export function checkResolution(input: DiagnosisInput, { leader, resolvers }: ProbePlan): readonly ServiceCheck[] {
+export function checkNeighborResolution(
+  input: DiagnosisInput,
+  { leader, resolvers }: ProbePlan,
+): readonly ServiceCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
-      .filter((node) => getObservation(input, node, "answerers") === undefined)
-      .map((node) => buildUnprobedCheck(input, node, "answerers", { address }))
+      .filter((node) => getProbeObservation(input, node, "answerers") === undefined)
+      .map((node) => buildMissingProbeResultCheck(input, node, "answerers", { address }))
     const resolutions = resolvers.flatMap((node) =>
-      (getObservation(input, node, "answerers") ?? [])
+      (getProbeObservation(input, node, "answerers") ?? [])
         .filter((attempt) => attempt.address === address)
         .map((attempt) => ({ ...attempt, node })),
     )
-    if (leader === undefined || !usesProtocol(input, address, "layer2"))
+    if (leader === undefined || !isAddressAnnouncedBy(input, address, "layer2"))
       return [...missing, ...resolutions.flatMap((attempt) => checkBgpOnly(input, attempt))]
     return [...missing, ...checkLayer2(input, leader, address, resolutions)]
   })
 }
 
-const isAnswered = ({ byBroadcast }: ResolutionAttempt): boolean => byBroadcast.replies.length > 0
+const isAnswered = ({ byBroadcast }: NeighborResolutionAttempt): boolean => byBroadcast.replies.length > 0
 
 function checkLayer2(
   input: DiagnosisInput,
   node: string,
   address: string,
-  all: readonly ResolutionAttempt[],
+  all: readonly NeighborResolutionAttempt[],
 ): readonly ServiceCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
-  if (getObservation(input, node, "interfaces") === undefined)
-    return [buildUnprobedCheck(input, node, "interfaces", subject)]
+  if (getProbeObservation(input, node, "interfaces") === undefined)
+    return [buildMissingProbeResultCheck(input, node, "interfaces", subject)]
   const finding = findInterfaceProblem(input, node, address) ?? findAddressConflict(input, node, all)
   if (finding !== undefined) return [buildFailedCheck(subject, finding)]
 
-  const hasSubnet = findAttachedInterfaces(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
+  const hasSubnet = findInterfacesInSubnet(input, node, address).length > 0 || all.some(({ isInSubnet }) => isInSubnet)
   const resolutions = all.filter(({ isInSubnet }) => isInSubnet === hasSubnet)
   const subnetChecks = hasSubnet ? [] : checkForeignSubnet(input, node, address)
   if (resolutions.length === 0) {
@@ -114,10 +117,10 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
  * Checks that an address that only BGP announces is not in the nodes' subnet. Clients in that subnet would use ARP or NDP instead
  * of the BGP route, and get no answer.
  */
-function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): readonly ServiceCheck[] {
+function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttempt): readonly ServiceCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
-  if (subnet === undefined) return [buildUnprobedCheck(input, node, "interfaces", { address })]
+  if (subnet === undefined) return [buildMissingProbeResultCheck(input, node, "interfaces", { address })]
   if (input.client !== undefined && findSubnet(input.client, [subnet]) === undefined) return []
   const protocol = getNeighborProtocol(address)
   const [reply] = resolution.byBroadcast.replies
@@ -143,7 +146,9 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
           { text: "If all clients are behind the router, pass a client's address with --from" },
         ],
         // If the pool has an L2Advertisement, report instead why it does not take effect.
-        ...(input.pool?.l2Advertisements.length ? explainNoLayer2(input, [...input.announced.verdicts.values()]) : {}),
+        ...(input.pool?.l2Advertisements.length
+          ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
+          : {}),
       },
     ),
   ]
@@ -152,12 +157,12 @@ function checkBgpOnly(input: DiagnosisInput, resolution: ResolutionAttempt): rea
 /**
  * Fails if the Service's `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run.
  */
-export function checkSpeakerReports(input: DiagnosisInput): readonly ServiceCheck[] {
+export function checkReachableCondition(input: DiagnosisInput): readonly ServiceCheck[] {
   const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node
   if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")
     return []
   const addresses = listServiceAddresses(input)
   const address = addresses.find((candidate) => condition.message.includes(` ${candidate}:`)) ?? addresses[0] ?? ""
-  return [buildFailedCheck({ address, node }, explainReportedLoss(input, node, address, condition.reason))]
+  return [buildFailedCheck({ address, node }, explainUnreachableCondition(input, node, address, condition.reason))]
 }

@@ -1,26 +1,26 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { type DiagnosedClient, selectClient } from "../client.ts"
+import { type DiagnosedClient, selectClientToDiagnose } from "../client.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { IngressInterface, ReturnPathObservation, SourceRoute } from "../observations.ts"
+import type { IngressInterface, ReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
-  buildUnprobedCheck,
+  buildMissingProbeResultCheck,
   buildPassedCheck,
-  getObservation,
+  getProbeObservation,
   buildUnknownCheck,
   buildUntestableCheck,
 } from "../checks.ts"
-import { findAttachedInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import { findInterfacesInSubnet, isSameFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
 const outsidePath = "the path from outside clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
 export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
-  const client = selectClient(input)
+  const client = selectClientToDiagnose(input)
   if (
     input.client !== undefined &&
     !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
@@ -28,11 +28,11 @@ export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: P
     return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
-    const observation = getObservation(input, node, "returnPath")
-    if (observation === undefined) return buildUnprobedCheck(input, node, "returnPath", { node })
+    const observation = getProbeObservation(input, node, "returnPath")
+    if (observation === undefined) return buildMissingProbeResultCheck(input, node, "returnPath", { node })
     const needed = ["interfaces", ...(node === leader ? (["clients"] as const) : ["routers" as const])] as const
-    const missing = needed.find((probeName) => getObservation(input, node, probeName) === undefined)
-    if (missing !== undefined) return buildUnprobedCheck(input, node, missing, { node })
+    const missing = needed.find((probeName) => getProbeObservation(input, node, probeName) === undefined)
+    if (missing !== undefined) return buildMissingProbeResultCheck(input, node, missing, { node })
     const links = selectIngressLinks(input, node, observation)
     if (links.length === 0) return []
     return [
@@ -53,11 +53,11 @@ function selectIngressLinks(
 ): readonly IngressInterface[] {
   const { layer2, bgp } = input.announced
   const peers = bgp.flatMap((route) => (route.node === node ? route.peers : []))
-  const routed = (getObservation(input, node, "routers") ?? []).flatMap((probe) =>
+  const routed = (getProbeObservation(input, node, "routers") ?? []).flatMap((probe) =>
     peers.includes(probe.peer) ? probe.interface : [],
   )
   const attached = listServiceAddresses(input).flatMap((address) =>
-    findAttachedInterfaces(input, node, address).map(({ name }) => name),
+    findInterfacesInSubnet(input, node, address).map(({ name }) => name),
   )
   const isAnnouncedOn = (name: string) =>
     layer2?.node === node &&
@@ -66,12 +66,12 @@ function selectIngressLinks(
   return arriving.filter((link) => routed.includes(link.interface) || isAnnouncedOn(link.interface))
 }
 
-const findRoute = ({ sources }: IngressInterface, client: string): SourceRoute | undefined =>
+const findRoute = ({ sources }: IngressInterface, client: string): ReturnRouteForPrefix | undefined =>
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
 export const isDroppedByRpFilter = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
-  (getObservation(input, node, "returnPath")?.arriving ?? []).some(
+  (getProbeObservation(input, node, "returnPath")?.arriving ?? []).some(
     (link) => link.interface === name && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
@@ -141,7 +141,7 @@ function checkRoutedClients(
 function explainReversePathFilter(
   node: string,
   { interface: name }: IngressInterface,
-  route: SourceRoute,
+  route: ReturnRouteForPrefix,
   source: string,
 ): Omit<DiagnosisFinding, "effect"> {
   // Do not suggest replacing the default route, which other traffic needs.

@@ -1,36 +1,36 @@
-import { icmpReasons } from "../../protocols/tcp/answer.ts"
+import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
 import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { RouterObservation } from "../observations.ts"
+import type { RouterPortProbeResult } from "../observations.ts"
 import type { ProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
-  buildUnprobedCheck,
+  buildMissingProbeResultCheck,
   buildPassedCheck,
-  getObservation,
+  getProbeObservation,
   buildUntestableCheck,
 } from "../checks.ts"
-import { listServiceAddresses, describeUnreachableAddresses, deduplicate, usesProtocol } from "../text.ts"
+import { listServiceAddresses, describeUnreachableAddresses, deduplicate, isAddressAnnouncedBy } from "../text.ts"
 
 /** The probes of one address that went through one router. */
-export interface RouterProbes {
+export interface AddressProbesViaRouter {
   readonly address: string
   readonly peer: string
-  readonly probes: readonly (RouterObservation & { readonly from: string })[]
+  readonly probes: readonly (RouterPortProbeResult & { readonly from: string })[]
 }
 
 const listRouterProbers = ({ probeNames }: ProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Groups the router probes by address and by each peer that should have a route to it. */
-export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly RouterProbes[] {
+export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly AddressProbesViaRouter[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
   const peers = deduplicate(announced.bgp.flatMap((route) => route.peers.filter((peer) => !isDown(route.node, peer))))
   const all = listRouterProbers(plan).flatMap((from) =>
-    (getObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
+    (getProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
   // Selects the BGP peers whose sessions carry the address's IP family. If there are none, selects all peers, so that the probes
   // reveal the missing route.
@@ -42,7 +42,7 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
     return eligible.length > 0 ? eligible : peers
   }
   return listServiceAddresses(input).flatMap((address) =>
-    (usesProtocol(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
+    (isAddressAnnouncedBy(input, address, "bgp") ? selectPeers(address) : []).map((peer) => ({
       address,
       peer,
       probes: all.filter((probe) => probe.address === address && probe.peer === peer),
@@ -51,28 +51,29 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
 }
 
 /** Checks that each router has a route to each address. An established session does not prove that. */
-export function checkRoutes(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkRoutesOnRouters(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
   const missing = listRouterProbers(plan)
     .filter(
-      (node) => getObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
+      (node) =>
+        getProbeObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
     )
-    .map((node) => buildUnprobedCheck(input, node, "routers", {}))
+    .map((node) => buildMissingProbeResultCheck(input, node, "routers", {}))
   const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
-    const filtered: readonly string[] = [icmpReasons.portClosed, icmpReasons.prohibited]
+    const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]
     const rejected = probes.find(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // Silence does not prove that the route is missing. `checkIngress` reports a failure if a probe should have been answered.
+    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports a failure if a probe should have been answered.
     return buildUntestableCheck({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
   })
   return [...missing, ...checks]
 }
 
-function explainMissingRoute({ address, peer, router, unreachable }: RouterObservation): DiagnosisFinding {
-  const isCertain = unreachable?.by === router && unreachable.reason === icmpReasons.noRoute
+function explainMissingRoute({ address, peer, router, unreachable }: RouterPortProbeResult): DiagnosisFinding {
+  const isCertain = unreachable?.by === router && unreachable.reason === icmpErrorTexts.noRoute
   return {
     cause: "router-has-no-route",
     certainty: isCertain ? "certain" : "probable",

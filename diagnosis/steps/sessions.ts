@@ -1,27 +1,28 @@
 import { formatElapsed } from "../../common/elapsed.ts"
-import { icmpReasons } from "../../protocols/tcp/answer.ts"
-import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
-import type { DiagnosisInput, NodeSession } from "../input.ts"
-import { getObservation } from "../checks.ts"
+import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
+import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
+import type { DiagnosisInput, NodeBgpSession } from "../input.ts"
+import { getProbeObservation } from "../checks.ts"
 import {
-  classifyLastAttempt,
-  classifyNotification,
-  type SessionErrorCause,
-  type SessionCause,
-  describeMissingSession,
+  classifyBgpConnectionError,
+  classifyBgpNotification,
+  type BgpSessionErrorCause,
+  type BgpSessionDownCause,
+  describeBgpSessionDown,
 } from "../session-error.ts"
 import { listServiceAddresses, pluralize, describeUnreachableAddresses } from "../text.ts"
 
-type SessionFinding = SessionCause & Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
+type SessionFinding = BgpSessionDownCause &
+  Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
 /** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `first`. */
-export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): DiagnosisFinding {
+export function explainBgpSessionsDown(input: DiagnosisInput, first: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
-  const probed = getObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
+  const probed = getProbeObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
   const session = { ...first, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
-  const reported = classifyNotification(first) ?? classifyLastAttempt(first)
+  const reported = classifyBgpNotification(first) ?? classifyBgpConnectionError(first)
   const finding: SessionFinding = (reported.cause === "bgp-session-down"
     ? explainAttempts(session, edit)
     : undefined) ?? {
@@ -38,7 +39,7 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
         ? describeUnreachableAddresses(listServiceAddresses(input))
         : "is announced by layer 2 only",
     measured: `0 of ${pluralize(sessions.length, "BGP session")} established${since}`,
-    reason: describeMissingSession(session, finding),
+    reason: describeBgpSessionDown(session, finding),
     evidence: [
       ...(finding.evidence ?? []),
       ...describePasswordChange(session, nowMs),
@@ -48,7 +49,7 @@ export function explainSessionsDown(input: DiagnosisInput, first: NodeSession): 
 }
 
 /** Builds the finding from the Service's condition, for a user who may not read the state of BGP sessions. */
-export const explainSessionDownCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
+export const explainBgpSessionDownCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeUnreachableAddresses(listServiceAddresses(input)),
@@ -60,7 +61,7 @@ export const explainSessionDownCondition = (input: DiagnosisInput, line: string)
 const soonMs = 180_000
 
 function describePasswordChange(
-  { node, peer, passwordChangedMs, lostMs }: NodeSession,
+  { node, peer, passwordChangedMs, lostMs }: NodeBgpSession,
   nowMs: number,
 ): readonly string[] {
   if (passwordChangedMs === undefined) return []
@@ -69,7 +70,7 @@ function describePasswordChange(
   return [`The password for ${peer} changed on ${node} ${formatElapsed(nowMs - passwordChangedMs)} ago${sequel}.`]
 }
 
-const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
+const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
   "bgp-wrong-as": { fix: [{ text: "Set myASN to the router's remote AS, and peerASN to its local AS", run }] },
   "bgp-shut-down-by-router": { fix: [{ text: "Enable the neighbor on the router" }] },
   "bgp-refused-by-router": {
@@ -104,7 +105,7 @@ const buildAdvice = (run: string): Record<SessionErrorCause, Pick<SessionFinding
 })
 
 /** Derives why a BGP session is down from the test connections to the peer, which are made without TCP MD5 or TCP-AO. */
-function explainAttempts(session: NodeSession, edit: string): SessionFinding | undefined {
+function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding | undefined {
   const { node, attempts, port = 179, address, vrf, authentication = "none" } = session
   if (attempts === undefined) return undefined
   const [plain, other, closed] = [attempts.unsigned, attempts.fromOtherAddress, attempts.toClosedPort].map((attempt) =>
@@ -116,7 +117,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
     cause: SessionFinding["cause"],
     reason: string,
     evidence: string,
-    ...candidates: readonly Advice[]
+    ...candidates: readonly DiagnosisAdvice[]
   ): SessionFinding => ({ cause, certainty: "probable", reason, evidence: [evidence], candidates })
   const firewall = {
     text: `A firewall blocks TCP port ${port}. To confirm, check on the router that no packets arrive`,
@@ -136,7 +137,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
     }
   if (icmp !== undefined) {
     const evidence = `${icmp.by} replies with an ICMP error (${icmp.reason}).`
-    return icmp.reason === icmpReasons.prohibited || icmp.reason === icmpReasons.portClosed
+    return icmp.reason === icmpErrorTexts.prohibited || icmp.reason === icmpErrorTexts.portClosed
       ? buildProbableFinding("bgp-filtered", `probably because a firewall blocks TCP port ${port}`, evidence, firewall)
       : buildProbableFinding(
           "bgp-no-route-to-router",
@@ -146,7 +147,7 @@ function explainAttempts(session: NodeSession, edit: string): SessionFinding | u
         )
   }
   if (plain === "refused")
-    return { ...classifyLastAttempt({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
+    return { ...classifyBgpConnectionError({ port, lastError: "refused" }), ...buildAdvice(edit)["bgp-port-closed"] }
   if (plain === "accepted" && hasPassword)
     return buildProbableFinding(
       "bgp-password-unexpected",

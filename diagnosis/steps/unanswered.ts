@@ -1,18 +1,18 @@
-import type { Advice, DiagnosisFinding } from "../diagnosis.ts"
+import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import {
-  summarizeSilentLeader,
+  summarizeLeaderNotReplying,
   getNeighborProtocol,
-  summarizeLostReplies,
-  summarizeLostRequests,
+  summarizeLostNeighborReplies,
+  summarizeLostNeighborRequests,
 } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ResolutionObservation } from "../observations.ts"
-import { getObservation } from "../checks.ts"
-import { findAttachedInterfaces } from "../subnets.ts"
+import type { NeighborResolutionObservation } from "../observations.ts"
+import { getProbeObservation } from "../checks.ts"
+import { findInterfacesInSubnet } from "../subnets.ts"
 import { formatList, pluralize, describeUnreachableAddresses, deduplicate } from "../text.ts"
 
 /** One node's attempt to resolve one address on one interface. */
-export type ResolutionAttempt = ResolutionObservation & { readonly node: string }
+export type NeighborResolutionAttempt = NeighborResolutionObservation & { readonly node: string }
 
 type Loss = Omit<DiagnosisFinding, "measured">
 
@@ -21,7 +21,7 @@ export function explainUnansweredRequests(
   input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly ResolutionAttempt[],
+  attempts: readonly NeighborResolutionAttempt[],
 ): DiagnosisFinding {
   const [protocol, effect] = [getNeighborProtocol(address), describeUnreachableAddresses([address])]
   const nodes = formatList(deduplicate(attempts.map(({ node }) => node)))
@@ -46,7 +46,9 @@ export function explainUnansweredRequests(
       commands: [suggestCapture(leader, address)],
     }
   }
-  const counts = getObservation(input, leader, "receivedRequests")?.find((counters) => counters.address === address)
+  const counts = getProbeObservation(input, leader, "receivedRequests")?.find(
+    (counters) => counters.address === address,
+  )
   const probes = counts?.probes.filter(({ mac }) => attempts.some(({ ownMac }) => ownMac === mac)) ?? []
   const received = probes.reduce((sum, probe) => sum + probe.byBroadcast + probe.unicastToThisNode, 0)
   const replied = probes.reduce((sum, probe) => sum + probe.repliesSent, 0)
@@ -81,10 +83,10 @@ function explainWrongSegment(
   input: DiagnosisInput,
   leader: string,
   address: string,
-  attempts: readonly ResolutionAttempt[],
+  attempts: readonly NeighborResolutionAttempt[],
 ): Omit<Loss, "effect"> | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
-  const attached = findAttachedInterfaces(input, leader, address).map(({ name }) => name)
+  const attached = findInterfacesInSubnet(input, leader, address).map(({ name }) => name)
   const run = `kubectl -n ${input.installNamespace} edit l2advertisements`
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
@@ -102,7 +104,7 @@ function explainWrongSegment(
 }
 
 /** Turns the reason of the Service's Reachable condition into a finding. No probe has confirmed it. */
-export function explainReportedLoss(
+export function explainUnreachableCondition(
   input: DiagnosisInput,
   leader: string,
   address: string,
@@ -113,7 +115,7 @@ export function explainReportedLoss(
   return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
 }
 
-const suggestCapture = (node: string, address: string): Advice => ({
+const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
   text: `Capture packets on ${node} and on another node`,
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
@@ -134,20 +136,20 @@ function describeLosses({ installNamespace }: DiagnosisInput, leader: string, ad
     RequestsLost: {
       ...common,
       cause: "arp-requests-lost",
-      ...summarizeLostRequests(address, leader),
+      ...summarizeLostNeighborRequests(address, leader),
       certainty: "probable",
       candidates: [antiSpoofing, firewall, speaker],
     },
     RepliesLost: {
       ...common,
       cause: "arp-replies-lost",
-      ...summarizeLostReplies(address, leader, true),
+      ...summarizeLostNeighborReplies(address, leader, true),
       candidates: [antiSpoofing, firewall],
     },
     NotAnswering: {
       ...common,
       cause: "leader-does-not-reply",
-      ...summarizeSilentLeader(address, leader),
+      ...summarizeLeaderNotReplying(address, leader),
       fix: [
         {
           text: "Look for send errors in the speaker's log",

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util"
 import { ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "../client/cluster.ts"
-import { type Collection, crdCollection, defineCollection } from "../client/collections.ts"
+import type { ApiServerClient } from "../client/cluster.ts"
+import { type ResourceCollection, crdCollection, defineCollection } from "../client/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
-import { fieldManagerQuery } from "./secret.ts"
+import { metallbFieldManagerQuery } from "./secret.ts"
 
 /** An object with a `caBundle` for our webhooks. */
 export interface CaBundleTarget {
-  readonly collection: Collection
+  readonly collection: ResourceCollection
   readonly name: string
   /** Returns the object with this CA bundle, or undefined if it has no webhook. */
   readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
 }
 
-export type InjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
+export type CaBundleInjectionResult = "written" | "unchanged" | "missing" | "no-webhook"
 
 /** The objects that tell the API server which CA to trust for the webhooks. */
 export const caBundleTargets: readonly CaBundleTarget[] = [
@@ -51,11 +51,11 @@ export const caBundleTargets: readonly CaBundleTarget[] = [
 
 /** Writes the CA into the target's `caBundle` fields, unless it is already there. */
 export async function injectCaBundle(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   { collection, name, withBundle }: CaBundleTarget,
   caCert: string,
   signal: AbortSignal,
-): Promise<Result<InjectionResult, ApiFailure>> {
+): Promise<Result<CaBundleInjectionResult, ApiFailure>> {
   const { resource } = collection
   const path = `${collection.path}/${name}`
   // A CRD's schema may contain int64 values that must survive the round trip.
@@ -69,7 +69,7 @@ export async function injectCaBundle(
     verb: "update",
     path,
     resource,
-    query: fieldManagerQuery,
+    query: metallbFieldManagerQuery,
     body: wanted,
     signal,
   })

@@ -1,12 +1,12 @@
 import { text } from "node:stream/consumers"
 import { SecretText } from "../../config/secret-text.ts"
-import type { KeyPair } from "./certificates.ts"
-import { issueCertificates, issueSelfSigned, issueServerCertificate } from "./issue.ts"
-import type { IssuedCertificates, CertificateRequest, PemKeyPair } from "./subprocess.ts"
+import type { CertificateWithKey } from "./certificates.ts"
+import { issueCertificates, issueSelfSignedCertificate, issueServerCertificate } from "./issue.ts"
+import type { IssuedCertificates, CertificateRequest, PemCertificateWithKey } from "./subprocess.ts"
 
 // Reads one certificate request from standard input, writes the certificates to standard output, and exits.
 const request = JSON.parse(await text(process.stdin)) as CertificateRequest
-const toPemKeyPair = ({ cert, key }: KeyPair): PemKeyPair => ({ cert, key: key.reveal() })
+const toPemKeyPair = ({ cert, key }: CertificateWithKey): PemCertificateWithKey => ({ cert, key: key.reveal() })
 
 async function issueRequested(): Promise<IssuedCertificates> {
   switch (request.kind) {
@@ -19,7 +19,7 @@ async function issueRequested(): Promise<IssuedCertificates> {
       return { server: toPemKeyPair(await issueServerCertificate(ca, request.dnsName, request.nowMs)) }
     }
     case "self-signed":
-      return { server: toPemKeyPair(await issueSelfSigned(request.nowMs)) }
+      return { server: toPemKeyPair(await issueSelfSignedCertificate(request.nowMs)) }
     default:
       return request satisfies never
   }

@@ -3,7 +3,7 @@ import "reflect-metadata"
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto"
 import * as x509 from "@peculiar/x509"
 import { SecretText } from "../../config/secret-text.ts"
-import { type Certificates, dayMs, type KeyPair } from "./certificates.ts"
+import { type WebhookCertificates, dayMs, type CertificateWithKey } from "./certificates.ts"
 
 type Keys = webcrypto.CryptoKeyPair
 
@@ -19,7 +19,7 @@ const validMs = 3650 * dayMs
 const backdateMs = 60 * 60 * 1000
 
 /** Issues a CA and a server certificate for `dnsName`, both valid for ten years. */
-export async function issueCertificates(dnsName: string, nowMs: number): Promise<Certificates> {
+export async function issueCertificates(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
   const keys = await generateKeys()
   const subject = [{ O: ["metallb"] }, { CN: ["cert"] }]
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
@@ -37,7 +37,11 @@ export async function issueCertificates(dnsName: string, nowMs: number): Promise
 }
 
 /** Issues a server certificate from an existing CA. */
-export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs: number): Promise<KeyPair> {
+export async function issueServerCertificate(
+  ca: CertificateWithKey,
+  dnsName: string,
+  nowMs: number,
+): Promise<CertificateWithKey> {
   const keys = await generateKeys()
   const issuer = new x509.X509Certificate(ca.cert)
   const cert = await x509.X509CertificateGenerator.create({
@@ -55,7 +59,7 @@ export async function issueServerCertificate(ca: KeyPair, dnsName: string, nowMs
 }
 
 /** Issues a self-signed certificate for the metrics port. */
-export async function issueSelfSigned(nowMs: number): Promise<KeyPair> {
+export async function issueSelfSignedCertificate(nowMs: number): Promise<CertificateWithKey> {
   const keys = await generateKeys()
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     ...buildCommonFields(nowMs),
@@ -89,7 +93,7 @@ const generateKeys = (): Promise<Keys> => webcrypto.subtle.generateKey(algorithm
 const importKey = (key: SecretText): webcrypto.CryptoKey =>
   createPrivateKey(key.reveal()).toCryptoKey(algorithm, false, ["sign"])
 
-function toKeyPair(certificate: x509.X509Certificate, keys: Keys): KeyPair {
+function toKeyPair(certificate: x509.X509Certificate, keys: Keys): CertificateWithKey {
   const key = KeyObject.from(keys.privateKey).export({ type: "pkcs1", format: "pem" })
   return { cert: `${certificate.toString("pem")}\n`, key: new SecretText(String(key)) }
 }

@@ -1,7 +1,7 @@
-import type { Cluster } from "../client/cluster.ts"
+import type { ApiServerClient } from "../client/cluster.ts"
 import { secretCollection, selectByName } from "../client/collections.ts"
 import { startInformer } from "../client/informer.ts"
-import type { ClientLog } from "../client/log.ts"
+import type { ApiClientLogger } from "../client/log.ts"
 import { getResourceVersion } from "../client/metadata.ts"
 import {
   toReconcileResult,
@@ -10,20 +10,20 @@ import {
   startReconciler,
 } from "../client/reconciler.ts"
 import { systemClock, type ClientClock } from "../client/time.ts"
-import type { KeyPair } from "./certificates.ts"
+import type { CertificateWithKey } from "./certificates.ts"
 import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
 import { ensureCertificates } from "./secret.ts"
 
-export interface RotationOptions {
-  readonly cluster: Cluster
+export interface CertificateRotationOptions {
+  readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the Secret with the certificates. It is created if it is missing. */
   readonly secretName: string
   /** The name that the API server connects to: `<service>.<namespace>.svc`. */
   readonly dnsName: string
   /** Called with the first server certificate and with each replacement. */
-  readonly serve: (pair: KeyPair) => void
-  readonly log: ClientLog
+  readonly serve: (pair: CertificateWithKey) => void
+  readonly log: ApiClientLogger
   readonly time?: ClientClock
 }
 
@@ -39,10 +39,10 @@ const queueKey = "certificates"
  * Stores the webhook certificates in the Secret, renews them, and injects the CA. Reconciles at the start, every twelve
  * hours, and when the Secret or a CA bundle target changes.
  */
-export function rotateCertificates(options: RotationOptions): CertificateRotator {
+export function rotateCertificates(options: CertificateRotationOptions): CertificateRotator {
   const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
-  let served: KeyPair | undefined
+  let served: CertificateWithKey | undefined
   const lastOutcomes = new Map<CaBundleTarget, string>()
 
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })

@@ -1,34 +1,34 @@
 import { SecretText } from "../../config/secret-text.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "../client/cluster.ts"
+import type { ApiServerClient } from "../client/cluster.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import type { ClientLog } from "../client/log.ts"
-import { type Certificates, type CertificateFileName, secretFiles } from "./certificates.ts"
+import type { ApiClientLogger } from "../client/log.ts"
+import { type WebhookCertificates, type CertificateFileName, certificateFileNames } from "./certificates.ts"
 import { issueCertificatesInSubprocess, issueServerCertificateInSubprocess } from "./subprocess.ts"
-import { describeCertificateReason, checkCertificates, type CertificatePems } from "./verdict.ts"
+import { describeCertificateRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
 
-export interface CertificateSecret {
-  readonly cluster: Cluster
+export interface CertificateSecretOptions {
+  readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the Secret, which is created if it is missing. */
   readonly name: string
   /** The DNS name of the server certificate. */
   readonly dnsName: string
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
 }
 
 export interface StoredCertificates {
-  readonly certificates: Certificates
+  readonly certificates: WebhookCertificates
   readonly hasWritten: boolean
 }
 
 /** The field manager of certificate writes, as in MetalLB. */
-export const fieldManagerQuery = { fieldManager: "MetalLB" }
+export const metallbFieldManagerQuery = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
 export async function ensureCertificates(
-  { cluster, namespace, name, dnsName, log }: CertificateSecret,
+  { cluster, namespace, name, dnsName, log }: CertificateSecretOptions,
   nowMs: number,
   signal: AbortSignal,
 ): Promise<Result<StoredCertificates, ApiFailure>> {
@@ -41,14 +41,14 @@ export async function ensureCertificates(
   const present = toCertificates(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
-  const reasons = verdict.reasons.map(describeCertificateReason)
+  const reasons = verdict.reasons.map(describeCertificateRenewalReason)
   log.info("new webhook certificates", { op: "certRotation", secret: `${namespace}/${name}`, reasons })
   const certificates =
     verdict.decision === "renew-all"
       ? await issueCertificatesInSubprocess(dnsName, nowMs)
       : { ca: present.ca, server: await issueServerCertificateInSubprocess(present.ca, dnsName, nowMs) }
   const body = withCertificates(secret, namespace, name, certificates)
-  const common = { resource: "secrets", query: fieldManagerQuery, body, signal }
+  const common = { resource: "secrets", query: metallbFieldManagerQuery, body, signal }
   const written = await cluster.request(
     secret === undefined
       ? { verb: "create", path: collection, ...common }
@@ -59,10 +59,12 @@ export async function ensureCertificates(
 
 function decodePems(secret: JsonObject | undefined): CertificatePems {
   const data = getObjectAt(secret, "data")
-  return Object.fromEntries(secretFiles.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]))
+  return Object.fromEntries(
+    certificateFileNames.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]),
+  )
 }
 
-function toCertificates(pems: CertificatePems): Certificates {
+function toCertificates(pems: CertificatePems): WebhookCertificates {
   const toKeyPair = (cert: CertificateFileName, key: CertificateFileName) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),
@@ -75,7 +77,7 @@ function withCertificates(
   secret: JsonObject | undefined,
   namespace: string,
   name: string,
-  { ca, server }: Certificates,
+  { ca, server }: WebhookCertificates,
 ): JsonObject {
   const files: Readonly<Record<CertificateFileName, string>> = {
     "ca.crt": ca.cert,

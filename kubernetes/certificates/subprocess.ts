@@ -3,29 +3,29 @@ import path from "node:path"
 import { text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 import { SecretText } from "../../config/secret-text.ts"
-import type { Certificates, KeyPair } from "./certificates.ts"
+import type { WebhookCertificates, CertificateWithKey } from "./certificates.ts"
 
 /** A key pair as it is sent over the pipes to and from the issuing process. */
-export interface PemKeyPair {
+export interface PemCertificateWithKey {
   readonly cert: string
   readonly key: string
 }
 
 export type CertificateRequest =
   | { readonly kind: "ca-and-server"; readonly dnsName: string; readonly nowMs: number }
-  | { readonly kind: "server"; readonly ca: PemKeyPair; readonly dnsName: string; readonly nowMs: number }
+  | { readonly kind: "server"; readonly ca: PemCertificateWithKey; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
 
 export interface IssuedCertificates {
-  readonly ca?: PemKeyPair
-  readonly server: PemKeyPair
+  readonly ca?: PemCertificateWithKey
+  readonly server: PemCertificateWithKey
 }
 
 /**
  * Issues a CA and a server certificate for `dnsName` in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<Certificates> {
+export async function issueCertificatesInSubprocess(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
   const { ca, server } = await runIssuer({ kind: "ca-and-server", dnsName, nowMs })
   if (ca === undefined) throw new Error("no CA was issued")
   return { ca: toKeyPair(ca), server: toKeyPair(server) }
@@ -36,10 +36,10 @@ export async function issueCertificatesInSubprocess(dnsName: string, nowMs: numb
  * @throws {Error} if that process fails.
  */
 export async function issueServerCertificateInSubprocess(
-  ca: KeyPair,
+  ca: CertificateWithKey,
   dnsName: string,
   nowMs: number,
-): Promise<KeyPair> {
+): Promise<CertificateWithKey> {
   const plain = { cert: ca.cert, key: ca.key.reveal() }
   return toKeyPair((await runIssuer({ kind: "server", ca: plain, dnsName, nowMs })).server)
 }
@@ -48,11 +48,11 @@ export async function issueServerCertificateInSubprocess(
  * Issues a self-signed certificate in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueSelfSignedInSubprocess(nowMs: number): Promise<KeyPair> {
+export async function issueSelfSignedInSubprocess(nowMs: number): Promise<CertificateWithKey> {
   return toKeyPair((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
-const toKeyPair = ({ cert, key }: PemKeyPair): KeyPair => ({ cert, key: new SecretText(key) })
+const toKeyPair = ({ cert, key }: PemCertificateWithKey): CertificateWithKey => ({ cert, key: new SecretText(key) })
 
 const timeoutMs = 60_000
 /** The extension is `.ts` in the sources, and `.mjs` in the image. */

@@ -5,14 +5,14 @@ import { dayMs, type CertificateFileName } from "./certificates.ts"
 export type CertificatePems = Readonly<Partial<Record<CertificateFileName, string>>>
 
 /** The decision about which webhook certificates must be renewed. */
-export interface CertificateVerdict {
+export interface CertificateRenewalDecision {
   readonly decision: "keep" | "renew-server" | "renew-all"
   /** The reasons for the renewal. Problems with the CA come first. The list is empty only if `decision` is `keep`. */
-  readonly reasons: readonly CertificateReason[]
+  readonly reasons: readonly CertificateRenewalReason[]
 }
 
 type CertificateFile = "ca.crt" | "tls.crt"
-export type CertificateReason =
+export type CertificateRenewalReason =
   | { readonly kind: "missing" | "unreadable"; readonly file: CertificateFileName }
   | {
       readonly kind: "not-yet-valid" | "expires-soon" | "expired"
@@ -34,7 +34,7 @@ const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
-export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateVerdict {
+export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateRenewalDecision {
   const ca = readKeyPair(pems, "ca.crt", "ca.key", nowMs)
   const caReasons = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
@@ -57,7 +57,7 @@ export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs:
 }
 
 function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
-  const reasons: CertificateReason[] = []
+  const reasons: CertificateRenewalReason[] = []
   const parse = <T>(file: CertificateFileName, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""
     if (pem === "") return void reasons.push({ kind: "missing", file })
@@ -84,7 +84,7 @@ const isSignedBy = (certificate: X509Certificate, ca: X509Certificate): boolean 
   certificate.checkIssued(ca) && certificate.verify(ca.publicKey)
 
 /** Formats the reason for a certificate renewal as a log message. */
-export function describeCertificateReason(reason: CertificateReason): string {
+export function describeCertificateRenewalReason(reason: CertificateRenewalReason): string {
   switch (reason.kind) {
     case "missing":
       return `there is no ${reason.file}`

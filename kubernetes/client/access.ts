@@ -1,20 +1,20 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "./json.ts"
 import { systemClock, type ClientClock } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
-export type AccessResult =
+export type TokenAuthorizationResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
   /** The check could not be completed. `reason` is only for the log, because it may reveal details of the cluster. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
 /** Defines who is allowed: every user who may `get` a non-resource URL such as `/metrics`, or one specific user. */
-export type AccessOptions = {
-  readonly cluster: Cluster
+export type TokenAuthorizerOptions = {
+  readonly cluster: ApiServerClient
   readonly time?: ClientClock
 } & (
   | { readonly nonResourceURL: string }
@@ -23,13 +23,13 @@ export type AccessOptions = {
 )
 
 /** Authorizes HTTP requests by their bearer token. */
-export interface AccessCheck {
+export interface TokenAuthorizer {
   /** Checks the value of an `Authorization` header, which may be empty. */
-  check(authorization: string): Promise<AccessResult>
-  counts(): AccessCounts
+  check(authorization: string): Promise<TokenAuthorizationResult>
+  counts(): TokenAuthorizerCounts
 }
 
-export interface AccessCounts {
+export interface TokenAuthorizerCounts {
   /** The number of checks that needed a TokenReview. */
   readonly reviews: number
   readonly remembered: number
@@ -50,13 +50,17 @@ const timeoutMs = 5_000
  * Creates an authorizer that uses TokenReview and SubjectAccessReview. Results are cached by token hash: a minute if
  * allowed, ten seconds if denied. A flood of invalid tokens can delay new clients, but not previously authorized ones.
  */
-export function createAccessCheck({ cluster, time = systemClock, ...rule }: AccessOptions): AccessCheck {
-  const cache = new Map<string, { readonly access: AccessResult; readonly untilMs: number }>()
-  const inFlight = new Map<string, Promise<AccessResult>>()
+export function createTokenAuthorizer({
+  cluster,
+  time = systemClock,
+  ...rule
+}: TokenAuthorizerOptions): TokenAuthorizer {
+  const cache = new Map<string, { readonly access: TokenAuthorizationResult; readonly untilMs: number }>()
+  const inFlight = new Map<string, Promise<TokenAuthorizationResult>>()
   let newClientReviews = 0
   const counts = { reviews: 0, remembered: 0, refusedAsBusy: 0 }
 
-  async function check(authorization: string): Promise<AccessResult> {
+  async function check(authorization: string): Promise<TokenAuthorizationResult> {
     const token = /^Bearer +(\S+) *$/i.exec(authorization)?.[1]
     if (token === undefined || token.length > maxTokenLength) {
       return { kind: "unauthenticated", text: "Unauthorized: the request has no bearer token" }
@@ -89,7 +93,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
     }
   }
 
-  function cacheResult(key: string, access: AccessResult): void {
+  function cacheResult(key: string, access: TokenAuthorizationResult): void {
     if (access.kind === "unavailable") return
     cache.delete(key)
     const forMs = access.kind === "allowed" ? allowedMs : refusedMs
@@ -102,7 +106,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
     if (refused !== undefined) cache.delete(refused)
   }
 
-  async function review(token: string): Promise<AccessResult> {
+  async function review(token: string): Promise<TokenAuthorizationResult> {
     const reviewed = await cluster.request({
       verb: "create",
       path: "/apis/authentication.k8s.io/v1/tokenreviews",
@@ -154,7 +158,7 @@ export function createAccessCheck({ cluster, time = systemClock, ...rule }: Acce
 }
 
 // `reason` is the API server's message. It shows, for example, that RBAC does not allow creating TokenReviews.
-const toUnavailableResult = (description: string, { message }: ApiFailure): AccessResult => ({
+const toUnavailableResult = (description: string, { message }: ApiFailure): TokenAuthorizationResult => ({
   kind: "unavailable",
   text: `${description} failed`,
   reason: message,

@@ -3,31 +3,31 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, secretCollection, selectByName } from "./collections.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import { type ResourceCollection, secretCollection, selectByName } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
 import { toResourceFacts } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
 import { type Informer, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import { getUid, getResourceVersion, getName } from "./metadata.ts"
+import type { ApiClientLogger } from "./log.ts"
+import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
-export interface ChartResourcesOptions {
-  readonly cluster: Cluster
+export interface HelmResourceReconcilerOptions {
+  readonly cluster: ApiServerClient
   readonly namespace: string
   /** The name of the chart's Secret. Its key `resources.json` lists `{kind, name, labels, annotations, spec}`. */
   readonly secretName: string
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
   readonly time: ClientClock
 }
 
 interface Resource {
-  readonly collection: Collection<ConfigurationKind>
+  readonly collection: ResourceCollection<ConfigurationKind>
   readonly name: string
   readonly object: JsonObject
 }
@@ -46,8 +46,8 @@ const leaderPollMs = 1_000
  * Kubernetes deletes them together with the Secret. Resources from other sources are never changed. Problems are logged, and
  * recorded as Events on the Secret.
  */
-export class ChartResourceWatcher {
-  readonly #options: ChartResourcesOptions
+export class HelmResourceReconciler {
+  readonly #options: HelmResourceReconcilerOptions
   readonly #collections: ReturnType<typeof configurationCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
@@ -55,7 +55,7 @@ export class ChartResourceWatcher {
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
-  constructor(options: ChartResourcesOptions) {
+  constructor(options: HelmResourceReconcilerOptions) {
     const { cluster, namespace, secretName, log, time } = options
     this.#options = options
     this.#collections = configurationCollections(namespace)
@@ -151,7 +151,7 @@ export class ChartResourceWatcher {
       const response = await this.#options.cluster.request({ verb: "list", path, resource, signal })
       if (!response.ok) return response
       for (const object of getListItems(response.value)) {
-        const name = getName(object)
+        const name = getObjectName(object)
         resources.set(`${kind} ${name}`, { collection, name, object })
       }
     }

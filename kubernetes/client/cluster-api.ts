@@ -1,49 +1,54 @@
-import type { ClusterApi, ClusterHandlers, WatchSelection } from "../../config/cluster-api.ts"
-import type { FrrHost } from "../../config/frr-host.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ClusterApi, ClusterWatchHandlers, WatchedResourceSelection } from "../../config/cluster-api.ts"
+import type { FrrBackendApi } from "../../config/frr-host.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
 import {
   serviceReportCollection,
-  type Collection,
+  type ResourceCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
   podCollection,
   secretCollection,
   serviceCollection,
-  silentNodeCollection,
+  silentNodeReportCollection,
 } from "./collections.ts"
 import { createConfigurationStateWriter } from "./configuration-state.ts"
 import { getCacheKey } from "./object-cache.ts"
-import { type EventCounts, createEventRecorder } from "./events.ts"
+import { type EventRecorderCounts, createEventRecorder } from "./events.ts"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
   configurationCollections,
   toConfigurationFacts,
-  createResourceReader,
-  type ResourceInformers,
+  createCustomResourceParser,
+  type ConfigurationInformers,
 } from "./facts/configuration.ts"
 import { toEndpointSliceFacts } from "./facts/endpoints.ts"
-import { createSecretReader } from "./facts/secret.ts"
+import { createPasswordSecretParser } from "./facts/secret.ts"
 import { toServiceFacts } from "./facts/service.ts"
-import { watchBgpExtras } from "./extras.ts"
-import { createFrrK8sHost } from "./frr-k8s.ts"
+import { watchBgpExtrasConfigMap } from "./extras.ts"
+import { createFrrK8sBackend } from "./frr-k8s.ts"
 import { type Informer, type InformerOptions, startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import { createPodOwnerLookup } from "./own-pod.ts"
-import { type FencedService, createPodReadinessWriter } from "./pod-readiness.ts"
+import type { ApiClientLogger } from "./log.ts"
+import { createOwnPodReferenceLookup } from "./own-pod.ts"
+import { type ServiceForPodReadiness, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
-import { createServiceStatusWriter } from "./service-statuses.ts"
-import { createSessionStateWriter } from "./session-states.ts"
+import { createAnnouncementStatusWriter } from "./service-statuses.ts"
+import { createBgpSessionStateWriter } from "./session-states.ts"
 import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
-import { createStatusWriter } from "./status-write.ts"
+import { createLoadBalancerStatusWriter } from "./status-write.ts"
 import { systemClock, type ClientClock } from "./time.ts"
-import { createEndpointsTopic, createObjectTopic, type WatchTopic, createSnapshotTopic } from "./topics.ts"
-import { subscribeToTopics } from "./watch.ts"
-import type { WriterContext } from "./writer.ts"
+import {
+  createEndpointsWatchTopic,
+  createPerObjectWatchTopic,
+  type WatchTopic,
+  createSnapshotWatchTopic,
+} from "./topics.ts"
+import { subscribeToWatchTopics } from "./watch.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -57,12 +62,12 @@ export interface ClusterApiOptions {
    * Services.
    */
   readonly isSpeaker?: boolean
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
   readonly time?: ClientClock
 }
 
 export interface KubernetesClusterApi extends ClusterApi {
-  eventCounts(): EventCounts
+  eventCounts(): EventRecorderCounts
   /** Relists all Services. The cache can be stale if a watch connection has died unnoticed. */
   relistServices(): Promise<void>
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
@@ -70,7 +75,7 @@ export interface KubernetesClusterApi extends ClusterApi {
   /** Returns the counters of each reconciler, by the resource that it writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
   /** Creates the frr-k8s backend of one node. Call it at most once. */
-  frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrHost
+  frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
   /** Stops all watches, and resolves when they are closed. */
   stop(): Promise<void>
 }
@@ -86,7 +91,7 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface CachedService extends FencedService {
+interface CachedService extends ServiceForPodReadiness {
   /** The complete Service, which a status update needs. If it is undefined, the Service is fetched before the update. */
   readonly object: JsonObject | undefined
 }
@@ -96,25 +101,25 @@ interface CachedService extends FencedService {
  * restarted actor is served from the cache.
  */
 export function createClusterApi(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   { namespace, podName, readExtras, isSpeaker = false, log, time = systemClock }: ClusterApiOptions,
 ): KubernetesClusterApi {
   const informers: { stop(): Promise<void> }[] = []
   const events = createEventRecorder(cluster, time)
   const getCachedService = (key: string) => started.service?.values.get(key)?.object
   const getCachedServices = () => started.service?.values ?? new Map<string, CachedService>()
-  const writer = createStatusWriter(cluster, time, getCachedService)
+  const writer = createLoadBalancerStatusWriter(cluster, time, getCachedService)
   const started: { service?: Informer<CachedService> } = {}
   const topics = new Map<string, WatchTopic>()
-  const getOwnPod = createPodOwnerLookup(cluster, namespace, podName, log)
-  const context: WriterContext = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
+  const getOwnPod = createOwnPodReferenceLookup(cluster, namespace, podName, log)
+  const context: ResourceWriterContext = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter(context)
   const statuses = {
-    layer2: createServiceStatusWriter("layer2", context),
-    bgp: createServiceStatusWriter("bgp", context),
+    layer2: createAnnouncementStatusWriter("layer2", context),
+    bgp: createAnnouncementStatusWriter("bgp", context),
   }
-  const sessions = createSessionStateWriter(context)
+  const sessions = createBgpSessionStateWriter(context)
   const findings = createServiceReportWriter(context)
   const silentNodes = createSilentNodeReportWriter(context)
   const conditions = createServiceConditionWriter(writer, log, time)
@@ -122,7 +127,7 @@ export function createClusterApi(
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 
-  function addInformer<T>(collection: Collection, keep: InformerOptions<T>["keep"]): Informer<T> {
+  function addInformer<T>(collection: ResourceCollection, keep: InformerOptions<T>["keep"]): Informer<T> {
     const added = startInformer({ cluster, collection, keep, log, time })
     informers.push(added)
     return added
@@ -142,11 +147,11 @@ export function createClusterApi(
     })
     started.service = serviceInformer
     serviceInformer.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return createObjectTopic(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
+    return createPerObjectWatchTopic(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
   const startEndpointsTopic = () =>
-    createEndpointsTopic(
+    createEndpointsWatchTopic(
       addInformer(endpointSliceCollection, (object) => {
         const facts = toEndpointSliceFacts(object)
         if (facts === undefined)
@@ -161,7 +166,7 @@ export function createClusterApi(
   const getResourceInformers = once(() => {
     const collections = Object.entries(configurationCollections(namespace))
     const informers = collections.map(([name, collection]) => {
-      const keep = createResourceReader(collection, log)
+      const keep = createCustomResourceParser(collection, log)
       // Pass each pool to the status writer, which reverts other clients' changes to the pool's status.
       const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
@@ -169,20 +174,20 @@ export function createClusterApi(
       }
       return [name, addInformer(collection, observeAndKeep)]
     })
-    return Object.fromEntries(informers) as ResourceInformers
+    return Object.fromEntries(informers) as ConfigurationInformers
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
   const getSecretInformer = once(() => {
     // Only speakers watch Secrets, so this is also the place to start their watch on the ConfigMap `bgpextras`.
-    watchBgpExtras(context, readExtras)
-    return addInformer(secretCollection(namespace), createSecretReader())
+    watchBgpExtrasConfigMap(context, readExtras)
+    return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })
 
   const startConfigurationTopic = (hasSecrets: boolean) => {
     const resources = getResourceInformers()
     const secrets = hasSecrets ? getSecretInformer() : undefined
     const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
-    return createSnapshotTopic(
+    return createSnapshotWatchTopic(
       [...Object.values(resources), ...others],
       () => {
         const facts = toConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
@@ -194,12 +199,12 @@ export function createClusterApi(
 
   /** Watches a collection, and calls `deliver` with all of its objects after each change. */
   const startListTopic = <T>(
-    collection: Collection,
+    collection: ResourceCollection,
     keep: InformerOptions<T>["keep"],
-    deliver: (on: ClusterHandlers, all: readonly T[]) => void,
+    deliver: (on: ClusterWatchHandlers, all: readonly T[]) => void,
   ) => {
     const objects = addInformer(collection, keep)
-    return createSnapshotTopic(
+    return createSnapshotWatchTopic(
       [objects],
       () => {
         const all = [...objects.values.values()]
@@ -213,7 +218,7 @@ export function createClusterApi(
   const startServiceReportTopic = () =>
     startListTopic(serviceReportCollection(namespace), parseServiceReport, (on, all) => on.serviceReports?.(all))
   const startSilentNodeTopic = () =>
-    startListTopic(silentNodeCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
+    startListTopic(silentNodeReportCollection(namespace), parseSilentNodeReport, (on, all) => on.silentNodes?.(all))
 
   async function readKubeletRenewTime(node: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`
@@ -227,7 +232,7 @@ export function createClusterApi(
     return found
   }
 
-  function selectTopics(selection: WatchSelection): readonly WatchTopic[] {
+  function selectTopics(selection: WatchedResourceSelection): readonly WatchTopic[] {
     const { services, endpoints, nodes, configuration, passwordSecrets = false } = selection
     const { serviceReports, silentNodes, speakerPods } = selection
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"
@@ -235,7 +240,11 @@ export function createClusterApi(
       ...(services ? [getTopic("services", startServiceTopic)] : []),
       ...(endpoints ? [getTopic("endpoints", startEndpointsTopic)] : []),
       ...(nodes
-        ? [getTopic("nodes", () => createObjectTopic(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)))]
+        ? [
+            getTopic("nodes", () =>
+              createPerObjectWatchTopic(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)),
+            ),
+          ]
         : []),
       ...(configuration ? [getTopic(configured, () => startConfigurationTopic(passwordSecrets))] : []),
       ...(serviceReports ? [getTopic("service reports", startServiceReportTopic)] : []),
@@ -247,7 +256,7 @@ export function createClusterApi(
   }
 
   return {
-    watch: (selection, on) => subscribeToTopics(selectTopics(selection), on, cluster.server, log),
+    watch: (selection, on) => subscribeToWatchTopics(selectTopics(selection), on, cluster.server, log),
     writeServiceStatus: (write) => writer.write(write),
     recordEvent: (event) => events.record(event),
     recordNodeEvent: (event) => events.recordOnNode(event),
@@ -279,7 +288,7 @@ export function createClusterApi(
       "services/status": conditions.reconciler.counts(),
     }),
     frrK8s(at) {
-      const host = createFrrK8sHost(at.nodeName, { ...context, namespace: at.namespace })
+      const host = createFrrK8sBackend(at.nodeName, { ...context, namespace: at.namespace })
       informers.push(host.reconciler)
       return host
     },

@@ -1,18 +1,18 @@
 import { type Duplex, pipeline, type Readable } from "node:stream"
 import { createGunzip } from "node:zlib"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type RequestCounter, createRequestCounters } from "./counters.ts"
-import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
+import { type ApiRequestCounter, createApiRequestCounters } from "./counters.ts"
+import { stringifyLosslessJson, tryParseLosslessJson } from "../../common/exact-json.ts"
 import { type ApiFailure, toResponseFailure, toTransportFailure, toUnreachableFailure } from "./failure.ts"
 import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
-import type { ClusterLogin, PodPort } from "./login.ts"
+import type { ClusterLogin, PortForwardTarget } from "./login.ts"
 import type { ClientClock } from "./time.ts"
-import { httpMethodsByVerb, type Verb } from "./verbs.ts"
+import { httpMethodsByVerb, type ApiVerb } from "./verbs.ts"
 
 /** An authenticated client for one API server. */
-export interface Cluster {
+export interface ApiServerClient {
   readonly server: string
   readonly context: string
   /** The namespace of the kubeconfig context, or of this Pod. */
@@ -22,17 +22,17 @@ export interface Cluster {
   /** Sends a request, and returns the body as a stream that ends when the signal aborts. */
   open(request: ApiRequest): Promise<Result<Readable, ApiFailure>>
   /** Opens a port-forward connection to a Pod's loopback address. */
-  forward(podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
+  forward(podPort: PortForwardTarget): Promise<Result<Duplex, ApiFailure>>
   /** Pings the API server, and fails over to a new connection if it is unresponsive. Has no effect over HTTP/1.1. */
   checkConnection(): void
-  counters(): readonly RequestCounter[]
+  counters(): readonly ApiRequestCounter[]
   /** Closes all connections. Pending requests fail. */
   close(): Promise<void>
 }
 
 /** A request to the Kubernetes API. */
 export interface ApiRequest {
-  readonly verb: Verb
+  readonly verb: ApiVerb
   readonly path: string
   /** The plural resource name for the request counters, such as `services` or `services/status`. */
   readonly resource: string
@@ -52,10 +52,10 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster {
+export function createApiServerClient(login: ClusterLogin, time: ClientClock): ApiServerClient {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
-  const counters = createRequestCounters()
+  const counters = createApiRequestCounters()
 
   async function send(request: ApiRequest, signal: AbortSignal): Promise<Result<Readable, ApiFailure>> {
     let credentials
@@ -106,7 +106,7 @@ export function connectCluster(login: ClusterLogin, time: ClientClock): Cluster 
         const response = await send(request, signal)
         if (!response.ok) return response
         try {
-          const body = (request.hasExactIntegers ? parseExactJson : parseJson)(await readText(response.value))
+          const body = (request.hasExactIntegers ? tryParseLosslessJson : parseJson)(await readText(response.value))
           return body === undefined ? err(toUnreachableFailure(`${server} returned invalid JSON`)) : ok(body)
         } catch (thrown) {
           return err(toTransportFailure(server, thrown))
@@ -131,7 +131,7 @@ function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal)
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,
     method: httpMethodsByVerb[request.verb],
     headers: request.body === undefined ? headers : { ...headers, ...type },
-    body: request.body === undefined ? undefined : stringifyExactJson(request.body),
+    body: request.body === undefined ? undefined : stringifyLosslessJson(request.body),
     signal,
   }
 }

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 
 /** An API collection that can be listed and watched, with optional selectors. */
-export interface Collection<Kind extends string = string> {
+export interface ResourceCollection<Kind extends string = string> {
   readonly path: string
   /** The plural resource name, such as `services`. */
   readonly resource: string
@@ -19,14 +19,14 @@ export function defineCollection<Kind extends string>(
   resource: string,
   kind: Kind,
   namespace?: string,
-): Collection<Kind> {
+): ResourceCollection<Kind> {
   const root = apiVersion.includes("/") ? "apis" : "api"
   const scope = namespace === undefined ? "" : `/namespaces/${namespace}`
   return { path: `/${root}/${apiVersion}${scope}/${resource}`, resource, kind, apiVersion }
 }
 
 /** Narrows a collection to the object with this name. */
-export const selectByName = (collection: Collection, name: string): Collection => ({
+export const selectByName = (collection: ResourceCollection, name: string): ResourceCollection => ({
   ...collection,
   fieldSelector: `metadata.name=${name}`,
 })
@@ -35,14 +35,14 @@ export const serviceCollection = defineCollection("v1", "services", "Service")
 export const nodeCollection = defineCollection("v1", "nodes", "Node")
 export const namespaceCollection = defineCollection("v1", "namespaces", "Namespace")
 /** Returns the Pods of a namespace that match a label selector. */
-export const podCollection = (namespace: string, labelSelector: string): Collection => ({
+export const podCollection = (namespace: string, labelSelector: string): ResourceCollection => ({
   ...defineCollection("v1", "pods", "Pod", namespace),
   labelSelector,
 })
 
-export const secretCollection = (namespace: string): Collection =>
+export const secretCollection = (namespace: string): ResourceCollection =>
   defineCollection("v1", "secrets", "Secret", namespace)
-export const configMapCollection = (namespace: string): Collection =>
+export const configMapCollection = (namespace: string): ResourceCollection =>
   defineCollection("v1", "configmaps", "ConfigMap", namespace)
 
 export const daemonSetCollection = defineCollection("apps/v1", "daemonsets", "DaemonSet")
@@ -61,21 +61,21 @@ export const metallbCollection = <Kind extends string>(
   resource: string,
   kind: Kind,
   version = "v1beta1",
-): Collection<Kind> => defineCollection(`metallb.io/${version}`, resource, kind, namespace)
+): ResourceCollection<Kind> => defineCollection(`metallb.io/${version}`, resource, kind, namespace)
 
 /** The API version of Troupe's own kinds. Their CRDs may not be installed. */
 const troupeVersion = `${apiGroup}/v1beta1`
 
-export const sessionStateCollection = (namespace: string): Collection =>
+export const bgpSessionStateCollection = (namespace: string): ResourceCollection =>
   defineCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
-export const serviceReportCollection = (namespace: string): Collection =>
+export const serviceReportCollection = (namespace: string): ResourceCollection =>
   defineCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
-export const silentNodeCollection = (namespace: string): Collection =>
+export const silentNodeReportCollection = (namespace: string): ResourceCollection =>
   defineCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
-const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): Collection => ({
+const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): ResourceCollection => ({
   ...defineCollection("frrk8s.metallb.io/v1beta1", resource, kind, namespace),
   installedBy: "frr-k8s",
 })

@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import { type Collection, configMapCollection, selectByName } from "./collections.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import { type ResourceCollection, configMapCollection, selectByName } from "./collections.ts"
 import { startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, getListItems } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { getResourceVersion } from "./metadata.ts"
 import { systemClock } from "./time.ts"
 
@@ -13,7 +13,7 @@ const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
 /** The ConfigMaps that were created through a `ConfigMapStore`. */
-export const controllerConfigMaps = (namespace: string): Collection => ({
+export const controllerConfigMaps = (namespace: string): ResourceCollection => ({
   ...configMapCollection(namespace),
   labelSelector: `${labelName}=${labelValue}`,
 })
@@ -27,7 +27,12 @@ const toStored = (object: unknown): StoredConfigMap => ({
  * Opens the ConfigMap `namespace/name`. Every request names the object, also the one that creates it (server-side
  * apply), so RBAC can restrict access with `resourceNames`.
  */
-export function openConfigMapStore(cluster: Cluster, namespace: string, name: string, log: ClientLog): ConfigMapStore {
+export function openConfigMapStore(
+  cluster: ApiServerClient,
+  namespace: string,
+  name: string,
+  log: ApiClientLogger,
+): ConfigMapStore {
   const collection = selectByName(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 

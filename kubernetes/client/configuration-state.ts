@@ -1,4 +1,4 @@
-import type { ConfigurationCondition, ConfigurationReport } from "../../config/cluster-api.ts"
+import type { ConfigurationCondition, ConfigurationStateReport } from "../../config/cluster-api.ts"
 import { ok } from "../../common/result.ts"
 import { metallbCollection, selectByName } from "./collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
@@ -6,12 +6,12 @@ import { getUid, getResourceVersion } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { formatTimestamp } from "./time.ts"
 import {
-  mergePatch,
-  type ObjectResult,
+  mergePatchContentType,
+  type ApiObjectResult,
   pickReconciledFields,
   reconcileOwnedObject,
-  type SendRequest,
-  type WriterContext,
+  type ApiRequestSender,
+  type ResourceWriterContext,
 } from "./writer.ts"
 
 /**
@@ -34,7 +34,7 @@ interface DesiredState {
 }
 
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
-export function createConfigurationStateWriter(context: WriterContext) {
+export function createConfigurationStateWriter(context: ResourceWriterContext) {
   const { namespace, startInformer, log, time } = context
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
@@ -45,7 +45,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByName.get(name)
     if (desired === undefined) return { kind: "done", hasWritten: false }
-    const writeStatus = async (object: JsonObject, send: SendRequest) => {
+    const writeStatus = async (object: JsonObject, send: ApiRequestSender) => {
       const applied = await applyConditions(name, desired, object, send)
       return applied.ok ? updateSummary(name, applied.value, send) : applied
     }
@@ -57,8 +57,8 @@ export function createConfigurationStateWriter(context: WriterContext) {
     name: string,
     desired: DesiredState,
     object: JsonObject,
-    send: SendRequest,
-  ): Promise<ObjectResult> {
+    send: ApiRequestSender,
+  ): Promise<ApiObjectResult> {
     let latest = object
     for (const [reporter, report] of desired.reports) {
       const { type, fieldManager } = reporters[reporter]
@@ -80,15 +80,15 @@ export function createConfigurationStateWriter(context: WriterContext) {
     return ok(latest)
   }
 
-  async function updateSummary(name: string, object: JsonObject, send: SendRequest): Promise<ObjectResult> {
-    const { result, errorSummary } = summarizeConditions(getConditions(object))
+  async function updateSummary(name: string, object: JsonObject, send: ApiRequestSender): Promise<ApiObjectResult> {
+    const { result, errorSummary } = summarizeConfigurationConditions(getConditions(object))
     const status = getObjectAt(object, "status")
     if (status["result"] === result && asString(status["errorSummary"]) === errorSummary) return ok(object)
     return send({
       verb: "patch",
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
-      contentType: mergePatch,
+      contentType: mergePatchContentType,
       body: {
         metadata: { uid: getUid(object), resourceVersion: getResourceVersion(object) },
         status: { result, errorSummary: errorSummary === "" ? null : errorSummary },
@@ -97,7 +97,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
   }
 
   function setDesired(
-    component: ConfigurationReport["component"],
+    component: ConfigurationStateReport["component"],
     nodeName: string,
     reports: DesiredState["reports"],
   ): void {
@@ -113,7 +113,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
 
   return {
     reconciler,
-    report({ component, nodeName = "", condition, source }: ConfigurationReport): void {
+    report({ component, nodeName = "", condition, source }: ConfigurationStateReport): void {
       const reports = { condition, reported: formatTimestamp(time.wallMs()) }
       setDesired(component, nodeName, new Map([[source ?? component, reports]]))
     },
@@ -131,7 +131,7 @@ export function createConfigurationStateWriter(context: WriterContext) {
 const getConditions = (object: JsonObject) => asObjectArray(getObjectAt(object, "status")["conditions"])
 
 /** Computes a ConfigurationState's overall result. Configuration errors make it Invalid, but internal errors do not. */
-export function summarizeConditions(conditions: readonly JsonObject[]): {
+export function summarizeConfigurationConditions(conditions: readonly JsonObject[]): {
   readonly result: "Valid" | "Invalid" | "Unknown"
   readonly errorSummary: string
 } {

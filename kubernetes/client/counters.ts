@@ -1,12 +1,12 @@
 import { type Histogram, createHistogram } from "../../common/work-meter.ts"
-import type { Verb } from "./verbs.ts"
+import type { ApiVerb } from "./verbs.ts"
 
 /** The histogram buckets in seconds, as in Kubernetes' own `rest_client_request_duration_seconds`. */
 const latencyBounds: readonly number[] = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60]
 
 /** The count and the latency of the API requests that have the same verb, resource and status code. */
-export interface RequestCounter {
-  readonly verb: Verb
+export interface ApiRequestCounter {
+  readonly verb: ApiVerb
   readonly resource: string
   /** HTTP status, or `unreachable` when there was no answer. */
   readonly code: string
@@ -16,11 +16,11 @@ export interface RequestCounter {
 }
 
 /** Creates counters of API requests by verb, resource and status code. There are few such combinations, so memory is bounded. */
-export function createRequestCounters(): {
-  count(verb: Verb, resource: string, code: string, seconds: number): void
-  read(): readonly RequestCounter[]
+export function createApiRequestCounters(): {
+  count(verb: ApiVerb, resource: string, code: string, seconds: number): void
+  read(): readonly ApiRequestCounter[]
 } {
-  type Counter = Omit<RequestCounter, "count" | "seconds"> & { readonly seconds: ReturnType<typeof createHistogram> }
+  type Counter = Omit<ApiRequestCounter, "count" | "seconds"> & { readonly seconds: ReturnType<typeof createHistogram> }
   const counters = new Map<string, Counter>()
   return {
     count(verb, resource, code, seconds) {

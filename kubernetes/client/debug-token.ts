@@ -2,18 +2,18 @@
 // sent to a node. The token is short-lived, and only speakers accept its audience.
 import { apiGroup } from "../../common/api-group.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { getObjectAt, asString } from "./json.ts"
 
 /** The audience of the tokens that authorize packet capture and network probes. Only speakers accept this audience. */
-export const debugAudience = `${apiGroup}/debug`
+export const debugTokenAudience = `${apiGroup}/debug`
 
 /** Requests a token for the namespace's `default` ServiceAccount. It is valid for ten minutes, the minimum of Kubernetes. */
 export async function requestDebugToken(
-  cluster: Pick<Cluster, "request">,
+  cluster: Pick<ApiServerClient, "request">,
   namespace: string,
 ): Promise<Result<string, string>> {
-  const spec = { audiences: [debugAudience], expirationSeconds: 600 }
+  const spec = { audiences: [debugTokenAudience], expirationSeconds: 600 }
   const response = await cluster.request({
     verb: "create",
     path: `/api/v1/namespaces/${namespace}/serviceaccounts/default/token`,

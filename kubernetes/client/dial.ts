@@ -2,7 +2,7 @@ import { isIP } from "node:net"
 import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ClientTls } from "./exchange.ts"
+import type { ClientTlsOptions } from "./exchange.ts"
 import { sleep, type ClientClock } from "./time.ts"
 
 const timeoutMs = 30_000
@@ -20,7 +20,7 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
  */
 export async function dialTls(
   server: URL,
-  options: ClientTls,
+  options: ClientTlsOptions,
   time: ClientClock,
   signal: AbortSignal,
 ): Promise<TLSSocket> {

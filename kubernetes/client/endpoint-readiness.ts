@@ -1,4 +1,4 @@
-import type { ApiRequest, Cluster } from "./cluster.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
@@ -20,7 +20,7 @@ interface EndpointUpdate {
  * if its own leader ran on the failed node.
  */
 export async function setEndpointReadiness(
-  cluster: Cluster,
+  cluster: ApiServerClient,
   update: EndpointUpdate,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {

@@ -1,4 +1,4 @@
-import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
+import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../config/cluster-api.ts"
 import type { ClientClock } from "./time.ts"
 
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
@@ -7,7 +7,7 @@ export interface EventAggregator {
    * Returns true if the Event should be recorded individually. Otherwise it joins a summary that follows within a
    * second.
    */
-  shouldRecordSeparately(event: ServiceEvent): boolean
+  shouldRecordSeparately(event: KubernetesServiceEvent): boolean
   stop(): void
 }
 
@@ -31,7 +31,7 @@ export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, ref
 interface EventGroup extends TokenBucket {
   /** Events since the last summary. */
   count: number
-  first: ServiceEvent | undefined
+  first: KubernetesServiceEvent | undefined
   cancel: (() => void) | undefined
 }
 
@@ -42,10 +42,13 @@ const summaryDelayMs = 1000
 const maxGroups = 64
 
 /** Creates an aggregator that groups Events by component, node, type and reason. */
-export function createEventAggregator(time: ClientClock, record: (event: NodeEvent) => void): EventAggregator {
+export function createEventAggregator(
+  time: ClientClock,
+  record: (event: KubernetesNodeEvent) => void,
+): EventAggregator {
   const groups = new Map<string, EventGroup>()
 
-  function getGroup({ component, summaryNode, type, reason }: ServiceEvent): EventGroup {
+  function getGroup({ component, summaryNode, type, reason }: KubernetesServiceEvent): EventGroup {
     const identity = [component, summaryNode, type, reason].join("\0")
     const known = groups.get(identity)
     if (known !== undefined) return known

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto"
-import { setMostRecent } from "../../common/collections.ts"
-import type { NodeEvent, ServiceEvent } from "../../config/cluster-api.ts"
+import { setLruEntry } from "../../common/collections.ts"
+import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../config/cluster-api.ts"
 import { escapeControlCharacters } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
 import { createEventAggregator, takeToken, type TokenBucket } from "./event-aggregator.ts"
 import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./time.ts"
@@ -13,14 +13,14 @@ import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./ti
  * 25, with one more every five minutes. Bursts across Services are aggregated (`event-aggregator.ts`).
  */
 export interface EventRecorder {
-  record(event: ServiceEvent): void
-  recordOnNode(event: NodeEvent): void
-  counts(): EventCounts
+  record(event: KubernetesServiceEvent): void
+  recordOnNode(event: KubernetesNodeEvent): void
+  counts(): EventRecorderCounts
   stop(): Promise<void>
 }
 
 /** The numbers of Kubernetes Events, by outcome. */
-export interface EventCounts {
+export interface EventRecorderCounts {
   readonly written: number
   /** The number of Events that were not sent, because their object had reached its rate limit. */
   readonly suppressed: number
@@ -31,7 +31,7 @@ export interface EventCounts {
 }
 
 /** An Event with its involved object. */
-interface ObjectEvent extends Pick<ServiceEvent, "type" | "reason" | "message" | "component"> {
+interface ObjectEvent extends Pick<KubernetesServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly object: {
     readonly kind: "Service" | "Node"
     /** The namespace of the involved object. Absent for a Node. */
@@ -74,7 +74,7 @@ const nodeEventNamespace = "default"
 const attempts = 6
 
 /** Creates a recorder with an empty queue. */
-export function createEventRecorder(cluster: Cluster, time: ClientClock): EventRecorder {
+export function createEventRecorder(cluster: ApiServerClient, time: ClientClock): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
   // Each lane is a queue that sends one Event at a time. The Events of one object share a lane, so they stay in order.
@@ -85,11 +85,11 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   const aggregator = createEventAggregator(time, recordOnNode)
 
   /** Records an Event on a Node. Like kubelet, it uses the Node's name as its UID. */
-  function recordOnNode({ node, ...event }: NodeEvent): void {
+  function recordOnNode({ node, ...event }: KubernetesNodeEvent): void {
     enqueue({ ...event, object: { kind: "Node", name: node, uid: node } })
   }
 
-  function record({ key, uid, ...event }: ServiceEvent): void {
+  function record({ key, uid, ...event }: KubernetesServiceEvent): void {
     if (stopped.signal.aborted) return
     if (!aggregator.shouldRecordSeparately({ key, uid, ...event })) {
       counts.gathered++
@@ -107,7 +107,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
     const identity = [event.component, object, event.type, event.reason, event.message].join("\0")
     const series = seriesByIdentity.get(identity) ?? startSeries(event, last)
     series.count++
-    setMostRecent(seriesByIdentity, identity, series, rememberedEvents)
+    setLruEntry(seriesByIdentity, identity, series, rememberedEvents)
     // A rate-limited Event is not sent, but it is included in the `count` of the next identical Event.
     if (!takeObjectToken(`${event.component}\0${object}`)) counts.suppressed++
     else if (waiting >= queueLimit) counts.lost++
@@ -127,7 +127,7 @@ export function createEventRecorder(cluster: Cluster, time: ClientClock): EventR
   function takeObjectToken(object: string): boolean {
     const nowMs = time.monotonicMs()
     const bucket = buckets.get(object) ?? { tokens: burst, refilledMs: nowMs }
-    setMostRecent(buckets, object, bucket, rememberedEvents)
+    setLruEntry(buckets, object, bucket, rememberedEvents)
     return takeToken(bucket, nowMs, burst, refillMs)
   }
 

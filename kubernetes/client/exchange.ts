@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from "node:http"
 import type { Readable } from "node:stream"
 
 /** The options of `tls.connect` that a kubeconfig can set. */
-export interface ClientTls {
+export interface ClientTlsOptions {
   readonly ca?: string | Buffer
   readonly cert?: string | Buffer
   readonly key?: string | Buffer

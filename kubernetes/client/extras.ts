@@ -1,12 +1,15 @@
 import { configMapCollection, selectByName } from "./collections.ts"
 import { getObjectAt, asString } from "./json.ts"
-import type { WriterContext } from "./writer.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `read`. Without
  * `read`, logs that the ConfigMap has no effect.
  */
-export function watchBgpExtras(context: WriterContext, read: ((text: string) => void) | undefined): void {
+export function watchBgpExtrasConfigMap(
+  context: ResourceWriterContext,
+  read: ((text: string) => void) | undefined,
+): void {
   const { namespace, log } = context
   const collection = selectByName(configMapCollection(namespace), "bgpextras")
   const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))

@@ -1,6 +1,6 @@
 import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
-import { getName } from "./metadata.ts"
+import { getObjectName } from "./metadata.ts"
 
 /**
  * Returns the names of FRRConfigurations that conflict with ours: they configure the same router, neighbor or BFD
@@ -14,7 +14,7 @@ export function findConflictingFrrConfigurations(
   const known = collectSettings(own)
   return others
     .map((object) => ({
-      name: getName(object),
+      name: getObjectName(object),
       subjects: collectSettings(object["spec"]),
     }))
     .filter(({ name }) => name !== ownName)

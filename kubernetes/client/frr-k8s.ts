@@ -1,5 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
-import { type FrrHost, type FrrStatus, type FrrSession, parseFrrSessionState } from "../../config/frr-host.ts"
+import {
+  type FrrBackendApi,
+  type FrrStatus,
+  type FrrSessionStatus,
+  parseFrrSessionState,
+} from "../../config/frr-host.ts"
 import { formatNeighbourId } from "../../protocols/frr/configuration.ts"
 import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -11,7 +16,7 @@ import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { WriterContext } from "./writer.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 /** The debounce times before a write. The time is longer right after a write, because more changes are likely then. */
 const quietMs = { first: 50, afterWrite: 500 }
@@ -24,10 +29,10 @@ const crdRetryMs = 90_000
  * Reconciles this node's FRRConfiguration, and reports the status from frr-k8s. The status is watched only once the
  * FRRConfiguration exists. `context.namespace` is the namespace from which frr-k8s reads FRRConfigurations.
  */
-export function createFrrK8sHost(
+export function createFrrK8sBackend(
   nodeName: string,
-  context: Omit<WriterContext, "getOwnPod">,
-): FrrHost & { readonly reconciler: Reconciler } {
+  context: Omit<ResourceWriterContext, "getOwnPod">,
+): FrrBackendApi & { readonly reconciler: Reconciler } {
   const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
@@ -54,7 +59,7 @@ export function createFrrK8sHost(
     const present = fetched.ok ? getObjectAt(fetched.value) : undefined
     if (spec === undefined) return present === undefined ? reportSuccess(false) : remove(present, signal)
     if (present !== undefined) startWatches()
-    if (present !== undefined && isSameSpec(present["spec"], spec)) return reportSuccess(false)
+    if (present !== undefined && isSameFrrConfigurationSpec(present["spec"], spec)) return reportSuccess(false)
     writtenAtMs = time.monotonicMs()
     const created = { apiVersion, kind, metadata: { name, namespace }, spec }
     const written = await cluster.request(
@@ -195,7 +200,7 @@ function parseNodeState(object: JsonObject): NodeState {
 
 interface SessionState {
   readonly id: string
-  readonly session: FrrSession
+  readonly session: FrrSessionStatus
 }
 
 /** Parses a BGPSessionState of frr-k8s. Its label has an IPv6 address in full, with `-` in place of `:`. */
@@ -212,7 +217,7 @@ function parseSessionState(object: JsonObject): SessionState | undefined {
 }
 
 /** Compares two specs, ignoring the defaults that the API server adds. */
-export const isSameSpec = (present: unknown, wanted: FrrConfigurationSpec): boolean =>
+export const isSameFrrConfigurationSpec = (present: unknown, wanted: FrrConfigurationSpec): boolean =>
   isDeepStrictEqual(withoutDefaults(present), withoutDefaults(wanted))
 
 function withoutDefaults(value: unknown): unknown {

@@ -7,7 +7,7 @@ const maxAttempts = 10
  * Sends an idempotent request, and repeats it every 300 ms until one attempt completes. Then aborts the others.
  * A write that reaches etcd during a leader election hangs for 7 s. Earlier attempts stay open, so a slow server can still answer.
  */
-export async function sendHedged<T>(
+export async function sendHedgedRequest<T>(
   send: (signal: AbortSignal) => Promise<T>,
   time: ClientClock,
   signal: AbortSignal,

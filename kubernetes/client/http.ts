@@ -1,21 +1,21 @@
 import http from "node:http"
 import https from "node:https"
 import { isDeepStrictEqual } from "node:util"
-import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
-import { SharedConnection } from "./shared-connection.ts"
+import type { HttpResponse, HttpRequest, ClientTlsOptions } from "./exchange.ts"
+import { SharedHttp2Connection } from "./shared-connection.ts"
 import type { ClientClock } from "./time.ts"
 
 /** Authentication headers and TLS options of a request. */
-export interface Credentials {
+export interface ApiServerCredentials {
   readonly headers: Readonly<Record<string, string>>
-  readonly tls: ClientTls
+  readonly tls: ClientTlsOptions
   /** The agent of an HTTP proxy. Absent for a direct connection. */
   readonly proxy?: http.Agent
 }
 
 export interface ConnectionPool {
   /** Sends a request, and resolves when the response headers arrive. Rejects with Node's network or TLS error. */
-  send(request: HttpRequest, credentials: Credentials): Promise<HttpResponse>
+  send(request: HttpRequest, credentials: ApiServerCredentials): Promise<HttpResponse>
   /** Starts a health check of the HTTP/2 connection, if there is one. */
   check(): void
   /** Closes all connections. Pending requests fail. */
@@ -32,14 +32,18 @@ const idleMs = 30_000
 export function createConnectionPool(time: ClientClock): ConnectionPool {
   let transport: Transport | undefined
 
-  function getTransport(url: string, tls: ClientTls): Transport {
+  function getTransport(url: string, tls: ClientTlsOptions): Transport {
     if (transport !== undefined && isDeepStrictEqual(transport.tls, tls)) return transport
     // Pending requests complete on the old connections.
     transport?.shared?.retire()
     const options = { keepAlive: true, timeout: idleMs }
     transport = url.startsWith("http:")
       ? { tls, agent: new http.Agent(options) }
-      : { tls, agent: new https.Agent({ ...options, ...tls }), shared: new SharedConnection(new URL(url), tls, time) }
+      : {
+          tls,
+          agent: new https.Agent({ ...options, ...tls }),
+          shared: new SharedHttp2Connection(new URL(url), tls, time),
+        }
     return transport
   }
 
@@ -63,10 +67,10 @@ export function createConnectionPool(time: ClientClock): ConnectionPool {
 }
 
 interface Transport {
-  readonly tls: ClientTls
+  readonly tls: ClientTlsOptions
   readonly agent: http.Agent
   /** The HTTP/2 connection. Absent without TLS, because API servers support HTTP/2 only over TLS. */
-  readonly shared?: SharedConnection
+  readonly shared?: SharedHttp2Connection
 }
 
 /** Sends a request over HTTP/1.1. */

@@ -1,7 +1,7 @@
-import type { Cluster } from "./cluster.ts"
-import type { Collection } from "./collections.ts"
+import type { ApiServerClient } from "./cluster.ts"
+import type { ResourceCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { Reflector } from "./reflector.ts"
 import type { ClientClock } from "./time.ts"
 
@@ -10,7 +10,7 @@ export interface Informer<T> {
   readonly values: ReadonlyMap<string, T>
   /** True once the first list of the collection is complete. */
   readonly isListed: boolean
-  readonly connection: InformerConnection
+  readonly connection: InformerConnectionState
   /** True if the last request found that the CRD is not installed. */
   readonly isCrdMissing: boolean
   /** Forces a relist, and resolves when it has been delivered. */
@@ -20,7 +20,7 @@ export interface Informer<T> {
   stop(): Promise<void>
 }
 
-export type InformerConnection =
+export type InformerConnectionState =
   | { readonly kind: "connecting" | "connected" }
   | { readonly kind: "lost"; readonly reason: string }
 
@@ -31,10 +31,10 @@ export interface InformerListener<T> {
 }
 
 export interface InformerOptions<T> {
-  readonly cluster: Cluster
-  readonly collection: Collection
+  readonly cluster: ApiServerClient
+  readonly collection: ResourceCollection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
   readonly time: ClientClock
 }
 
@@ -45,7 +45,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
   let isCrdMissing = false
   let hasWarnedOfCrd = false
   let hasWarnedOfWatch = false
-  let connection: InformerConnection = { kind: "connecting" }
+  let connection: InformerConnectionState = { kind: "connecting" }
   const { resource, kind, apiVersion, installedBy } = collection
 
   const reflector: Reflector<T> = new Reflector({

@@ -6,9 +6,9 @@ import { LineCounter, parseDocument } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { describeAuthenticationFailure } from "./authentication.ts"
-import type { Credentials } from "./http.ts"
+import type { ApiServerCredentials } from "./http.ts"
 import { describeKubeconfig } from "./default-config.ts"
-import type { ClusterLogin, PodPort } from "./login.ts"
+import type { ClusterLogin, PortForwardTarget } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
 import type { ClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
@@ -39,13 +39,17 @@ export function loadKubeconfigLogin(
 }
 
 /** Opens a port-forward connection, and authenticates with the ServiceAccount of the Pod in which this process runs. */
-export function forwardFromPod(root: string, time: ClientClock, podPort: PodPort): ReturnType<ClusterLogin["forward"]> {
+export function forwardPortWithServiceAccount(
+  root: string,
+  time: ClientClock,
+  podPort: PortForwardTarget,
+): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()
   config.loadFromCluster(root)
   return forwardPort(config, time, podPort)
 }
 
-async function loadCredentials(config: KubeConfig): Promise<Credentials> {
+async function loadCredentials(config: KubeConfig): Promise<ApiServerCredentials> {
   const options: RequestOptions = {}
   await config.applyToHTTPSOptions(options)
   const { ca, cert, key, rejectUnauthorized, servername, auth, agent } = options

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 
 /** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
 export type LeasePermission = { readonly isAllowed: true } | { readonly isAllowed: false; readonly reason: string }
@@ -9,7 +9,7 @@ export type LeasePermission = { readonly isAllowed: true } | { readonly isAllowe
  * caller should retry.
  */
 export async function checkLeasePermission(
-  cluster: Pick<Cluster, "request">,
+  cluster: Pick<ApiServerClient, "request">,
   { namespace, name }: { readonly namespace: string; readonly name: string },
   signal: AbortSignal,
 ): Promise<Result<LeasePermission, string>> {

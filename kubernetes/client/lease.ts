@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
 import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { formatMicroTimestamp, sleep, systemClock, type ClientClock } from "./time.ts"
 
 /**
@@ -13,7 +13,7 @@ import { formatMicroTimestamp, sleep, systemClock, type ClientClock } from "./ti
  * `leaseDurationMs` on its own monotonic clock. A leader steps down `renewDeadlineMs` after it sent its last successful
  * renewal. The defaults tolerate clock rates that differ by a fifth.
  */
-export interface ElectionOptions {
+export interface LeaderElectionOptions {
   readonly namespace: string
   /** The name of the Lease. */
   readonly name: string
@@ -27,7 +27,7 @@ export interface ElectionOptions {
   readonly retryPeriodMs?: number
 }
 
-export interface ElectionHandlers {
+export interface LeaderElectionHandlers {
   /** Leadership was acquired. `term` increases with every new leadership. */
   started(term: number): void
   /** Leadership was lost. The Lease is released or requested again only after the returned promise resolves. */
@@ -48,10 +48,10 @@ type Attempt =
 
 /** Starts an election. Returns an error that names the invalid option, if there is one. */
 export function startLeaderElection(
-  cluster: Pick<Cluster, "request">,
-  options: ElectionOptions,
-  on: ElectionHandlers,
-  log: ClientLog,
+  cluster: Pick<ApiServerClient, "request">,
+  options: LeaderElectionOptions,
+  on: LeaderElectionHandlers,
+  log: ApiClientLogger,
   time: ClientClock = systemClock,
 ): Result<Election, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
@@ -63,10 +63,10 @@ export type { Election }
 
 /** One candidate for a Lease. It campaigns from its creation until `stop`. */
 class Election {
-  readonly #cluster: Pick<Cluster, "request">
-  readonly #options: Required<ElectionOptions>
-  readonly #on: ElectionHandlers
-  readonly #log: ClientLog
+  readonly #cluster: Pick<ApiServerClient, "request">
+  readonly #options: Required<LeaderElectionOptions>
+  readonly #on: LeaderElectionHandlers
+  readonly #log: ApiClientLogger
   readonly #time: ClientClock
   /** The Lease's `namespace/name`, for messages. */
   readonly #key: string
@@ -82,10 +82,10 @@ class Election {
   #forbiddenSinceMs: number | undefined
 
   constructor(
-    cluster: Pick<Cluster, "request">,
-    options: Required<ElectionOptions>,
-    on: ElectionHandlers,
-    log: ClientLog,
+    cluster: Pick<ApiServerClient, "request">,
+    options: Required<LeaderElectionOptions>,
+    on: LeaderElectionHandlers,
+    log: ApiClientLogger,
     time: ClientClock,
   ) {
     this.#cluster = cluster
@@ -292,7 +292,7 @@ class Election {
   }
 }
 
-function validate(options: Required<ElectionOptions>): string | undefined {
+function validate(options: Required<LeaderElectionOptions>): string | undefined {
   const { namespace, name, identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = options
   if (namespace === "" || name === "") return "leader election: the Lease needs a namespace and a name"
   if (identity === "") return "leader election: the identity is empty"

@@ -1,13 +1,13 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { type Cluster, connectCluster } from "./cluster.ts"
+import { type ApiServerClient, createApiServerClient } from "./cluster.ts"
 import type { ClusterLogin } from "./login.ts"
-import { loadPlainLogin } from "./plain-kubeconfig.ts"
+import { loadStaticKubeconfigLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
 import { systemClock, type ClientClock, waitWithTimeout } from "./time.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
-export interface LoadOptions {
+export interface ApiServerClientOptions {
   /** Path of a kubeconfig. Default: `$KUBECONFIG`, then the Pod's ServiceAccount, then `~/.kube/config`. */
   readonly kubeconfig?: string
   /** The kubeconfig context to use. It defaults to the current context. */
@@ -21,7 +21,9 @@ export interface LoadOptions {
 const credentialTimeoutMs = 120_000
 
 /** Finds the API server and loads its credentials, without connecting. The error names the file, context or plugin. */
-export async function loadCluster(options: LoadOptions = {}): Promise<Result<Cluster, string>> {
+export async function loadApiServerClient(
+  options: ApiServerClientOptions = {},
+): Promise<Result<ApiServerClient, string>> {
   const time = options.time ?? systemClock
   const found = await findLogin(options)
   if (!found.ok) return found
@@ -33,7 +35,7 @@ export async function loadCluster(options: LoadOptions = {}): Promise<Result<Clu
   } catch (thrown) {
     return err(`${from}: ${login.describeFailure(thrown)}`)
   }
-  return ok(connectCluster(login, time))
+  return ok(createApiServerClient(login, time))
 }
 
 interface FoundLogin {
@@ -42,7 +44,11 @@ interface FoundLogin {
   readonly from: string
 }
 
-async function findLogin({ kubeconfig, context, root = "" }: LoadOptions): Promise<Result<FoundLogin, string>> {
+async function findLogin({
+  kubeconfig,
+  context,
+  root = "",
+}: ApiServerClientOptions): Promise<Result<FoundLogin, string>> {
   if (kubeconfig !== undefined) return loadFromKubeconfig([kubeconfig], context)
   const defaultFiles = findDefaultKubeconfig(root)
   if (defaultFiles === "pod") {
@@ -65,7 +71,7 @@ async function loadFromKubeconfig(
   context: string | undefined,
 ): Promise<Result<FoundLogin, string>> {
   const [file, ...others] = files
-  const plain = file === undefined || others.length > 0 ? undefined : loadPlainLogin(file, context)
+  const plain = file === undefined || others.length > 0 ? undefined : loadStaticKubeconfigLogin(file, context)
   if (plain !== undefined && findProxyInEnvironment(plain.server) === undefined)
     return ok({ login: plain, from: describeKubeconfig(files) })
   const { loadKubeconfigLogin } = await import("./kubeconfig.ts")

@@ -1,5 +1,5 @@
 /** A structured logger. */
-export interface ClientLog {
+export interface ApiClientLogger {
   debug(message: string, fields?: Readonly<Record<string, unknown>>): void
   info(message: string, fields?: Readonly<Record<string, unknown>>): void
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void
@@ -7,4 +7,4 @@ export interface ClientLog {
 }
 
 /** Discards all messages. */
-export const noLog: ClientLog = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
+export const silentClientLogger: ApiClientLogger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }

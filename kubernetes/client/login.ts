@@ -1,7 +1,7 @@
 import type { Duplex } from "node:stream"
 import type { Result } from "../../common/result.ts"
 import type { ApiFailure } from "./failure.ts"
-import type { Credentials } from "./http.ts"
+import type { ApiServerCredentials } from "./http.ts"
 import type { ClientClock } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
@@ -11,13 +11,13 @@ export interface ClusterLogin {
   /** The namespace of the kubeconfig context, or of this Pod. */
   readonly namespace: string | undefined
   /** Called for each request, because tokens and certificates rotate. Rejects if they cannot be loaded. */
-  loadCredentials(): Promise<Credentials>
+  loadCredentials(): Promise<ApiServerCredentials>
   /** Formats an error of `loadCredentials` without secrets. */
   describeFailure(thrown: unknown): string
-  forward(time: ClientClock, podPort: PodPort): Promise<Result<Duplex, ApiFailure>>
+  forward(time: ClientClock, podPort: PortForwardTarget): Promise<Result<Duplex, ApiFailure>>
 }
 
-export interface PodPort {
+export interface PortForwardTarget {
   readonly namespace: string
   readonly pod: string
   readonly port: number

@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 import { secretCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
 import { getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
 import { computeBackoffMs, sleep, systemClock, type ClientClock } from "./time.ts"
 
-export interface MemberlistSecret {
+export interface MemberlistSecretOptions {
   readonly namespace: string
   readonly name: string
   /** The controller's Deployment, which owns the Secret. */
@@ -22,8 +22,8 @@ const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.sta
  * Transient errors are retried.
  */
 export async function ensureMemberlistSecret(
-  cluster: Pick<Cluster, "request">,
-  { namespace, name, deployment }: MemberlistSecret,
+  cluster: Pick<ApiServerClient, "request">,
+  { namespace, name, deployment }: MemberlistSecretOptions,
   time: ClientClock = systemClock,
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secretCollection(namespace)

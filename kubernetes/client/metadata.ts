@@ -3,12 +3,12 @@ import { getObjectAt, asString, asObjectArray } from "./json.ts"
 /** Returns `metadata.resourceVersion`, or an empty string. */
 export const getResourceVersion = (object: unknown) => asString(getObjectAt(object, "metadata")["resourceVersion"])
 /** Returns `metadata.name`, or an empty string. */
-export const getName = (object: unknown) => asString(getObjectAt(object, "metadata")["name"])
+export const getObjectName = (object: unknown) => asString(getObjectAt(object, "metadata")["name"])
 /** Returns `metadata.uid`, or an empty string. */
 export const getUid = (object: unknown) => asString(getObjectAt(object, "metadata")["uid"])
 
 /** Compares two resourceVersions of one resource, which are increasing decimal numbers (KEP 5504). */
-export function isVersionAtLeast(version: string, other: string): boolean {
+export function isResourceVersionAtLeast(version: string, other: string): boolean {
   return version.length === other.length ? version >= other : version.length > other.length
 }
 

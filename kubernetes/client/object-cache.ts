@@ -6,15 +6,15 @@ import { getUid } from "./metadata.ts"
 export interface ObjectCache<T> {
   readonly values: ReadonlyMap<string, T>
   /** Converts an API object to an entry that can be passed to `replace`. Does not change the cache. */
-  convert(key: string, object: JsonObject): CacheEntry<T>
+  convert(key: string, object: JsonObject): ObjectCacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
-  replace(entries: ReadonlyMap<string, CacheEntry<T>>): void
+  replace(entries: ReadonlyMap<string, ObjectCacheEntry<T>>): void
   put(key: string, object: JsonObject): void
   remove(key: string): void
 }
 
 /** The UID of an API object and the value that is cached for it. `value` is undefined if the cache ignores the object. */
-export interface CacheEntry<T> {
+export interface ObjectCacheEntry<T> {
   readonly uid: string
   readonly value: T | undefined
 }
@@ -30,12 +30,12 @@ export function createObjectCache<T>(
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
 
-  function convert(key: string, object: JsonObject): CacheEntry<T> {
+  function convert(key: string, object: JsonObject): ObjectCacheEntry<T> {
     const uid = getUid(object)
     return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
   }
 
-  function store(key: string, { uid, value }: CacheEntry<T>): void {
+  function store(key: string, { uid, value }: ObjectCacheEntry<T>): void {
     // The object was recreated. Its deletion is delivered first, so that no state carries over.
     if (values.has(key) && uids.get(key) !== uid) remove(key)
     const previous = values.get(key)

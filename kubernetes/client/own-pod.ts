@@ -1,21 +1,21 @@
 import { ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { type OwnerReference, getUid } from "./metadata.ts"
 
 type OwnerResult = Result<OwnerReference | undefined, ApiFailure>
 
 /** Returns an owner reference to this Pod, or undefined outside a Pod. */
-export type PodOwnerLookup = (signal: AbortSignal) => Promise<OwnerResult>
+export type OwnPodReferenceLookup = (signal: AbortSignal) => Promise<OwnerResult>
 
 /** Returns a function that looks up the owner reference to this process's Pod. A successful result is cached. */
-export function createPodOwnerLookup(
-  cluster: Cluster,
+export function createOwnPodReferenceLookup(
+  cluster: ApiServerClient,
   namespace: string,
   podName: string | undefined,
-  log: ClientLog,
-): PodOwnerLookup {
+  log: ApiClientLogger,
+): OwnPodReferenceLookup {
   if (podName === undefined || podName === "") return async () => ok(undefined)
   let known: Promise<OwnerResult> | undefined
   return async (signal) => {

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs"
 import path from "node:path"
 import { parse } from "yaml"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Credentials } from "./http.ts"
+import type { ApiServerCredentials } from "./http.ts"
 import { isObject, type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import type { ClusterLogin } from "./login.ts"
 
@@ -19,7 +19,7 @@ const plainUser = ["client-certificate", "client-certificate-data", "client-key"
  * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
  * other or an invalid kubeconfig, which the library then handles.
  */
-export function loadPlainLogin(file: string, contextName: string | undefined): ClusterLogin | undefined {
+export function loadStaticKubeconfigLogin(file: string, contextName: string | undefined): ClusterLogin | undefined {
   const config = readObject(file)
   const name = contextName ?? asString(config?.["current-context"])
   const context = findEntry(config, "contexts", "context", name)
@@ -37,7 +37,7 @@ export function loadPlainLogin(file: string, contextName: string | undefined): C
     const data = asString(from[`${field}-data`])
     return data === "" ? undefined : Buffer.from(data, "base64")
   }
-  const read = (): Credentials => {
+  const read = (): ApiServerCredentials => {
     const token = asString(user["token"])
     return {
       headers: token === "" ? {} : { Authorization: `Bearer ${token}` },

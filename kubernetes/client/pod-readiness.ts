@@ -1,15 +1,15 @@
 import { matchesSelector } from "../../config/selector.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { setEndpointReadiness } from "./endpoint-readiness.ts"
 import { isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
 /** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
-export const deadNodeReason = "TroupeNodeIsDead"
+export const deadNodeConditionReason = "TroupeNodeIsDead"
 
 const maxParallelWrites = 16
 /**
@@ -19,7 +19,7 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
-export interface FencedService {
+export interface ServiceForPodReadiness {
   readonly facts: ServiceFacts
   readonly publishNotReadyAddresses: boolean
 }
@@ -32,9 +32,9 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  * Kubernetes' node controller does later. No object is deleted, evicted or tainted.
  */
 export function createPodReadinessWriter(
-  cluster: Cluster,
-  services: () => ReadonlyMap<string, FencedService>,
-  log: ClientLog,
+  cluster: ApiServerClient,
+  services: () => ReadonlyMap<string, ServiceForPodReadiness>,
+  log: ApiClientLogger,
   time: ClientClock,
 ) {
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
@@ -144,14 +144,14 @@ function markNotReady(pod: JsonObject): JsonObject | undefined {
   if (findCondition(pod, "Ready")?.["status"] !== "True") return undefined
   return {
     status: "False",
-    reason: deadNodeReason,
+    reason: deadNodeConditionReason,
     message: "the speakers of other nodes report that this Pod's node is dead",
   }
 }
 
 /** Returns a true `Ready` condition, but only if Troupe marked the Pod as not ready and its containers are ready. */
 function restoreReady(pod: JsonObject): JsonObject | undefined {
-  if (findCondition(pod, "Ready")?.["reason"] !== deadNodeReason) return undefined
+  if (findCondition(pod, "Ready")?.["reason"] !== deadNodeConditionReason) return undefined
   if (findCondition(pod, "ContainersReady")?.["status"] !== "True") return undefined
   return { status: "True", reason: null, message: null }
 }

@@ -1,11 +1,11 @@
-import { setMostRecent } from "../../common/collections.ts"
+import { setLruEntry } from "../../common/collections.ts"
 import type { PoolStatus } from "../../config/cluster-api.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
 import { isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
-import type { ClientLog } from "./log.ts"
-import { getName } from "./metadata.ts"
+import type { ApiClientLogger } from "./log.ts"
+import { getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { ClientClock } from "./time.ts"
 
@@ -13,7 +13,12 @@ const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv
 const maxPools = 10_000
 
 /** Reconciles the counters in the status of IPAddressPools. Uses PUT, because MetalLB's role does not allow a patch. */
-export function createPoolStatusWriter(cluster: Cluster, namespace: string, log: ClientLog, time: ClientClock) {
+export function createPoolStatusWriter(
+  cluster: ApiServerClient,
+  namespace: string,
+  log: ApiClientLogger,
+  time: ClientClock,
+) {
   const desiredByPool = new Map<string, PoolStatus>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler = startReconciler({ description: "statuses of pools", workers: 2, reconcile, log, time })
@@ -47,7 +52,7 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
   return {
     reconciler,
     write(status: PoolStatus): void {
-      setMostRecent(desiredByPool, status.name, status, maxPools)
+      setLruEntry(desiredByPool, status.name, status, maxPools)
       reconciler.enqueue(status.name)
     },
     /**
@@ -55,7 +60,7 @@ export function createPoolStatusWriter(cluster: Cluster, namespace: string, log:
      * events, so small differences between such counters are not detected.
      */
     observe(pool: JsonObject): void {
-      const name = getName(pool)
+      const name = getObjectName(pool)
       const desired = desiredByPool.get(name)
       if (desired !== undefined && !hasStatus(pool, desired, (present, wanted) => Number(present) === Number(wanted)))
         reconciler.add(name)

@@ -3,7 +3,7 @@ import { Duplex, PassThrough } from "node:stream"
 import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
 import { asString, getObjectAt } from "./json.ts"
-import type { PodPort } from "./login.ts"
+import type { PortForwardTarget } from "./login.ts"
 import { type ClientClock, waitWithTimeout } from "./time.ts"
 
 const openWithinMs = 10_000
@@ -15,7 +15,7 @@ const openWithinMs = 10_000
 export async function forwardPort(
   config: KubeConfig,
   time: ClientClock,
-  podPort: PodPort,
+  podPort: PortForwardTarget,
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = podPort
   const fail = (reason: string) => err(toUnreachableFailure(`port ${port} of Pod ${namespace}/${pod}: ${reason}`))

@@ -1,8 +1,8 @@
-import { setMostRecent } from "../../common/collections.ts"
-import { type WorkQueueCounts, createWorkQueueMeter, type WorkResult } from "../../common/work-meter.ts"
+import { setLruEntry } from "../../common/collections.ts"
+import { type WorkQueueCounts, createWorkQueueMeter, type ReconcileOutcomeLabel } from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { computeBackoffMs, type ClientClock } from "./time.ts"
 
 /**
@@ -48,7 +48,7 @@ export interface ReconcilerOptions {
   readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
   readonly time: ClientClock
 }
 
@@ -187,7 +187,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
       if (result.kind === "failed") logFailure(key, result.reason)
       requeueAfter(key, backOff.failedUntilMs - nowMs)
     }
-    if (backOff.failures > 0 || backOff.restored > 0) setMostRecent(backOffs, key, backOff, maxBackOffKeys)
+    if (backOff.failures > 0 || backOff.restored > 0) setLruEntry(backOffs, key, backOff, maxBackOffKeys)
     else backOffs.delete(key)
   }
 
@@ -232,7 +232,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   }
 }
 
-function toWorkResult(result: ReconcileResult): WorkResult {
+function toWorkResult(result: ReconcileResult): ReconcileOutcomeLabel {
   if (result.kind !== "done") return "error"
   return result.requeueAfterMs === undefined ? "success" : "requeue_after"
 }

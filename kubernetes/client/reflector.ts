@@ -1,12 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import type { Collection } from "./collections.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { ResourceCollection } from "./collections.ts"
 import { getResourceVersion } from "./metadata.ts"
-import { type ObjectCache, type CacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
+import { type ObjectCache, type ObjectCacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
 import { readLines } from "./lines.ts"
-import { isFailoverError } from "./shared-connection.ts"
+import { isConnectionReplacedError } from "./shared-connection.ts"
 import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
 
 export interface ReflectorEvents<T> {
@@ -23,8 +23,8 @@ export interface ReflectorEvents<T> {
 }
 
 export interface ReflectorOptions<T> {
-  readonly cluster: Cluster
-  readonly collection: Collection
+  readonly cluster: ApiServerClient
+  readonly collection: ResourceCollection
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
   readonly on: ReflectorEvents<T>
@@ -51,8 +51,8 @@ const pollMs = 60_000
 
 /** Caches one collection by list and watch, like client-go's Reflector. Starts at once. Errors never clear the cache. */
 export class Reflector<T> {
-  readonly #cluster: Cluster
-  readonly #collection: Collection
+  readonly #cluster: ApiServerClient
+  readonly #collection: ResourceCollection
   readonly #on: ReflectorEvents<T>
   readonly #time: ClientClock
   readonly #cache: ObjectCache<T>
@@ -172,7 +172,7 @@ export class Reflector<T> {
 
   /** Lists the collection, and updates the cache after the last page. Only one page of raw objects is in memory. */
   async #list(): Promise<Outcome> {
-    const entries = new Map<string, CacheEntry<T>>()
+    const entries = new Map<string, ObjectCacheEntry<T>>()
     let next: string | undefined
     let version = ""
     do {
@@ -277,7 +277,7 @@ export class Reflector<T> {
       return { kind: "ended", isHealthy: isHealthy() }
     } catch (error) {
       // We aborted the watch or replaced its connection. It resumes at once from the last resourceVersion, so no event is lost.
-      if (watch.signal.aborted || isFailoverError(error)) return { kind: "ended", isHealthy: true }
+      if (watch.signal.aborted || isConnectionReplacedError(error)) return { kind: "ended", isHealthy: true }
       return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {
       cancelIdleTimer()

@@ -21,7 +21,8 @@ export function loadServiceAccountLogin(environment: NodeJS.ProcessEnv, root: st
       return `${path ?? "the service account's files"} cannot be read (${code ?? "unknown error"})`
     },
     // Import the large Kubernetes client library on demand, because only CLI commands forward ports.
-    forward: async (time, podPort) => (await import("./kubeconfig.ts")).forwardFromPod(root, time, podPort),
+    forward: async (time, podPort) =>
+      (await import("./kubeconfig.ts")).forwardPortWithServiceAccount(root, time, podPort),
   }
 }
 

@@ -1,16 +1,20 @@
 import { isDeepStrictEqual } from "node:util"
-import type { DesiredServiceConditions, WriteOutcome } from "../../config/cluster-api.ts"
+import type { DesiredServiceConditions, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asObjectArray } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { getUid } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { StatusWriter } from "./status-write.ts"
+import type { LoadBalancerStatusWriter } from "./status-write.ts"
 import type { ClientClock } from "./time.ts"
 
 /** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
-export function createServiceConditionWriter(writer: StatusWriter, log: ClientLog, time: ClientClock) {
+export function createServiceConditionWriter(
+  writer: LoadBalancerStatusWriter,
+  log: ApiClientLogger,
+  time: ClientClock,
+) {
   const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
   /** The desired conditions, by condition type. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
@@ -47,7 +51,7 @@ export function createServiceConditionWriter(writer: StatusWriter, log: ClientLo
   }
 }
 
-function fromWriteOutcome(outcome: WriteOutcome): ReconcileResult {
+function fromWriteOutcome(outcome: ServiceStatusWriteResult): ReconcileResult {
   if (outcome.kind === "conflict") return outcome
   if (outcome.kind !== "failed") return { kind: "done", hasWritten: outcome.kind === "written" }
   const { message, retryAfterMs } = outcome

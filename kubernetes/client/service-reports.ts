@@ -1,17 +1,17 @@
-import type { FindingReason, ReceivedServiceReport, ServiceReport } from "../../config/cluster-api.ts"
+import type { ServiceProblemReason, ReceivedServiceReport, ServiceReport } from "../../config/cluster-api.ts"
 import { validateSchema } from "../../config/resources/check.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { serviceReportSpec } from "../resources/service-report.ts"
+import { serviceReportSpecSchema } from "../resources/service-report.ts"
 import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { WriterContext } from "./writer.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const createServiceReportWriter = (context: WriterContext) =>
+export const createServiceReportWriter = (context: ResourceWriterContext) =>
   createSpeakerReportWriter(serviceReportCollection(context.namespace), buildSpec, context)
 
 function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
@@ -24,14 +24,14 @@ function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonO
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
 export function parseServiceReport(object: JsonObject): ReceivedServiceReport | undefined {
-  const spec = validateSchema(serviceReportSpec, object["spec"], "spec")
+  const spec = validateSchema(serviceReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value
   return {
     nodeName: node,
     renewed: renewTime,
     findings: findings.map(({ namespace, name, uid, reason, message, nodes }) =>
-      omitUndefined({ service: `${namespace}/${name}`, uid, reason: reason as FindingReason, message, nodes }),
+      omitUndefined({ service: `${namespace}/${name}`, uid, reason: reason as ServiceProblemReason, message, nodes }),
     ),
   }
 }

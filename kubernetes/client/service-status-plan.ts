@@ -5,16 +5,16 @@ import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } f
 
 /** Selects between ServiceL2Status (`layer2`) and ServiceBGPStatus (`bgp`). */
 
-export type ServiceStatusKind = DesiredServiceStatuses["kind"]
+export type AnnouncementStatusKind = DesiredServiceStatuses["kind"]
 
-export const statusLabels = {
+export const announcementStatusLabelKeys = {
   node: "metallb.io/node",
   name: "metallb.io/service-name",
   namespace: "metallb.io/service-namespace",
 } as const
 
 /** A parsed ServiceL2Status or ServiceBGPStatus. */
-export interface StatusObject {
+export interface AnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
@@ -25,17 +25,17 @@ export interface StatusObject {
   readonly status: { readonly node: string; readonly service: ServiceKey; readonly list: readonly string[] }
 }
 
-export interface StatusPlan {
-  readonly delete: readonly StatusObject[]
+export interface AnnouncementStatusWritePlan {
+  readonly delete: readonly AnnouncementStatusObject[]
   /** The existing object to keep. Undefined if a new object must be created, or if no object is needed. */
-  readonly keep: StatusObject | undefined
+  readonly keep: AnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
   readonly shouldWriteStatus: boolean
 }
 
-export interface DesiredStatusObject {
-  readonly kind: ServiceStatusKind
+export interface DesiredAnnouncementStatus {
+  readonly kind: AnnouncementStatusKind
   readonly nodeName: string
   readonly service: ServiceKey
   /**
@@ -48,11 +48,11 @@ export interface DesiredStatusObject {
  * Plans the writes to the ServiceL2Status or ServiceBGPStatus objects of one Service. Each node manages only its own objects,
  * except that the node that announces in layer 2 mode also deletes the objects of other nodes.
  */
-export function planStatus(
-  desired: DesiredStatusObject,
-  objects: readonly StatusObject[],
+export function planAnnouncementStatusWrites(
+  desired: DesiredAnnouncementStatus,
+  objects: readonly AnnouncementStatusObject[],
   owner: OwnerReference | undefined,
-): StatusPlan {
+): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
   // The node and the Service in the status are immutable, so an object with the wrong ones must be replaced.
@@ -70,24 +70,36 @@ export function planStatus(
   }
 }
 
-export const isEmptyPlan = (plan: StatusPlan): boolean =>
+export const isEmptyAnnouncementStatusPlan = (plan: AnnouncementStatusWritePlan): boolean =>
   plan.delete.length === 0 && !plan.shouldCreate && plan.ownerReferences === undefined && !plan.shouldWriteStatus
 
-const mayBecome = ({ node, service }: StatusObject["status"], desired: DesiredStatusObject) =>
+const mayBecome = ({ node, service }: AnnouncementStatusObject["status"], desired: DesiredAnnouncementStatus) =>
   (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
-const matches = ({ node, service, list }: StatusObject["status"], desired: DesiredStatusObject) =>
+const matches = ({ node, service, list }: AnnouncementStatusObject["status"], desired: DesiredAnnouncementStatus) =>
   node === desired.nodeName && service === desired.service && isSameList(list, desired.list ?? [])
 
 export const isSameList = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])
 
-export function buildStatusLabels({ nodeName, service }: DesiredStatusObject): Readonly<Record<string, string>> {
+export function buildAnnouncementStatusLabels({
+  nodeName,
+  service,
+}: DesiredAnnouncementStatus): Readonly<Record<string, string>> {
   const [namespace = "", name = ""] = service.split("/")
-  return { [statusLabels.node]: nodeName, [statusLabels.name]: name, [statusLabels.namespace]: namespace }
+  return {
+    [announcementStatusLabelKeys.node]: nodeName,
+    [announcementStatusLabelKeys.name]: name,
+    [announcementStatusLabelKeys.namespace]: namespace,
+  }
 }
 
-export function buildStatusFields({ kind, nodeName, service, list = [] }: DesiredStatusObject): JsonObject {
+export function buildAnnouncementStatusFields({
+  kind,
+  nodeName,
+  service,
+  list = [],
+}: DesiredAnnouncementStatus): JsonObject {
   const [serviceNamespace, serviceName] = service.split("/")
   const more =
     kind === "bgp" ? { peers: list } : { interfaces: list.length > 0 ? list.map((name) => ({ name })) : null }
@@ -95,10 +107,17 @@ export function buildStatusFields({ kind, nodeName, service, list = [] }: Desire
 }
 
 /** Parses a ServiceL2Status or ServiceBGPStatus. Returns undefined if the label for the node or the Service is missing. */
-export function parseStatusObject(kind: ServiceStatusKind, object: JsonObject): StatusObject | undefined {
+export function parseAnnouncementStatusObject(
+  kind: AnnouncementStatusKind,
+  object: JsonObject,
+): AnnouncementStatusObject | undefined {
   const metadata = getObjectAt(object, "metadata")
   const labels = asStringMap(metadata["labels"])
-  const [node, name, namespace] = [labels[statusLabels.node], labels[statusLabels.name], labels[statusLabels.namespace]]
+  const [node, name, namespace] = [
+    labels[announcementStatusLabelKeys.node],
+    labels[announcementStatusLabelKeys.name],
+    labels[announcementStatusLabelKeys.namespace],
+  ]
   if (!node || !name || !namespace) return undefined
   const status = getObjectAt(object, "status")
   const { serviceName, serviceNamespace } = status

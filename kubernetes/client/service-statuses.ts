@@ -7,22 +7,22 @@ import { metallbCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
-import { isVersionAtLeast, type OwnerReference, getName } from "./metadata.ts"
+import { isResourceVersionAtLeast, type OwnerReference, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import {
-  buildStatusLabels,
-  isEmptyPlan,
-  type StatusPlan,
-  planStatus,
+  buildAnnouncementStatusLabels,
+  isEmptyAnnouncementStatusPlan,
+  type AnnouncementStatusWritePlan,
+  planAnnouncementStatusWrites,
   isSameList,
-  buildStatusFields,
-  type ServiceStatusKind,
-  statusLabels,
-  type StatusObject,
-  parseStatusObject,
-  type DesiredStatusObject,
+  buildAnnouncementStatusFields,
+  type AnnouncementStatusKind,
+  announcementStatusLabelKeys,
+  type AnnouncementStatusObject,
+  parseAnnouncementStatusObject,
+  type DesiredAnnouncementStatus,
 } from "./service-status-plan.ts"
-import { mergePatch, type WriterContext } from "./writer.ts"
+import { mergePatchContentType, type ResourceWriterContext } from "./writer.ts"
 
 const kinds = {
   layer2: { resource: "servicel2statuses", kind: "ServiceL2Status", generateName: "l2-" },
@@ -36,17 +36,17 @@ const watchLagMs = 10_000
  * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. To avoid duplicate writes,
  * the result of a write is used in place of the cached object until the watch delivers it.
  */
-export function createServiceStatusWriter(kind: ServiceStatusKind, context: WriterContext) {
+export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, context: ResourceWriterContext) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
   const names = kinds[kind]
   const collection = metallbCollection(namespace, names.resource, names.kind)
   const { path, resource, apiVersion } = collection
   const reconciler = startReconciler({ description: `${names.kind} objects`, workers: 4, reconcile, log, time })
   let desired: { readonly nodeName: string; readonly services: Map<ServiceKey, readonly string[]> } | undefined
-  let informer: Informer<StatusObject> | undefined
-  const objectsByService = new Map<ServiceKey, Map<string, StatusObject>>()
+  let informer: Informer<AnnouncementStatusObject> | undefined
+  const objectsByService = new Map<ServiceKey, Map<string, AnnouncementStatusObject>>()
   const serviceByName = new Map<string, ServiceKey>()
-  const written = new Map<ServiceKey, Map<string, StatusObject & { readonly readMs: number }>>()
+  const written = new Map<ServiceKey, Map<string, AnnouncementStatusObject & { readonly readMs: number }>>()
 
   // UIDs of objects that we deleted and that are still cached.
   const deleted = new Set<string>()
@@ -56,13 +56,13 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     const list = desired.services.get(service)
     const { nodeName } = desired
     const isUnannounced = list === undefined || (kind === "bgp" && list.length === 0)
-    const wanted: DesiredStatusObject = { kind, nodeName, service, list: isUnannounced ? undefined : list }
+    const wanted: DesiredAnnouncementStatus = { kind, nodeName, service, list: isUnannounced ? undefined : list }
     const owner = isUnannounced ? ok(undefined) : await getOwnPod(signal)
     if (!owner.ok) return toReconcileResult(owner.error)
     const checked = await refreshWritten(service, signal)
     if (!checked.ok) return toReconcileResult(checked.error)
-    const plan = planStatus(wanted, getKnownObjects(service), owner.value)
-    const hasWritten = !isEmptyPlan(plan)
+    const plan = planAnnouncementStatusWrites(wanted, getKnownObjects(service), owner.value)
+    const hasWritten = !isEmptyAnnouncementStatusPlan(plan)
     const performed = hasWritten ? await perform(plan, wanted, owner.value, signal) : ok(undefined)
     if (!performed.ok) return toReconcileResult(performed.error)
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
@@ -81,14 +81,14 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
   }
 
   /** Returns the cached objects, overlaid with our newer writes. */
-  function getKnownObjects(service: ServiceKey): readonly StatusObject[] {
+  function getKnownObjects(service: ServiceKey): readonly AnnouncementStatusObject[] {
     const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
     return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
   }
 
   async function perform(
-    plan: StatusPlan,
-    wanted: DesiredStatusObject,
+    plan: AnnouncementStatusWritePlan,
+    wanted: DesiredAnnouncementStatus,
     owner: OwnerReference | undefined,
     signal: AbortSignal,
   ): Promise<Result<void, ApiFailure>> {
@@ -102,7 +102,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       const metadata: JsonObject = omitUndefined({
         generateName: names.generateName,
         namespace,
-        labels: buildStatusLabels(wanted),
+        labels: buildAnnouncementStatusLabels(wanted),
         ownerReferences: owner && [owner],
       })
       const created = await send({
@@ -118,7 +118,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       const { resourceVersion } = object
       const body = { metadata: { resourceVersion, ownerReferences: plan.ownerReferences } }
       const objectPath = `${path}/${object.name}`
-      const owned = await send({ verb: "patch", path: objectPath, resource, contentType: mergePatch, body })
+      const owned = await send({ verb: "patch", path: objectPath, resource, contentType: mergePatchContentType, body })
       if (!owned.ok) return owned
       object = rememberWritten(wanted.service, owned.value)
     }
@@ -128,8 +128,8 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
       verb: "patch",
       path: `${path}/${object.name}/status`,
       resource: `${resource}/status`,
-      contentType: mergePatch,
-      body: { metadata: { resourceVersion: object.resourceVersion }, status: buildStatusFields(wanted) },
+      contentType: mergePatchContentType,
+      body: { metadata: { resourceVersion: object.resourceVersion }, status: buildAnnouncementStatusFields(wanted) },
     })
     if (!patched.ok) return patched
     rememberWritten(wanted.service, patched.value)
@@ -137,7 +137,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
   }
 
   async function remove(
-    { name, uid, service }: StatusObject,
+    { name, uid, service }: AnnouncementStatusObject,
     send: (request: Omit<ApiRequest, "signal">) => Promise<Result<unknown, ApiFailure>>,
   ): Promise<Result<void, ApiFailure>> {
     const body = { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } }
@@ -150,12 +150,13 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     return ok(undefined)
   }
 
-  function rememberWritten(service: ServiceKey, response: unknown): StatusObject | undefined {
-    const object = parseStatusObject(kind, getObjectAt(response))
+  function rememberWritten(service: ServiceKey, response: unknown): AnnouncementStatusObject | undefined {
+    const object = parseAnnouncementStatusObject(kind, getObjectAt(response))
     if (object === undefined) return undefined
     const current = objectsByService.get(service)?.get(object.name)
-    if (current?.uid === object.uid && isVersionAtLeast(current.resourceVersion, object.resourceVersion)) return object
-    const own = written.get(service) ?? new Map<string, StatusObject & { readonly readMs: number }>()
+    if (current?.uid === object.uid && isResourceVersionAtLeast(current.resourceVersion, object.resourceVersion))
+      return object
+    const own = written.get(service) ?? new Map<string, AnnouncementStatusObject & { readonly readMs: number }>()
     written.set(service, own.set(object.name, { ...object, readMs: time.monotonicMs() }))
     return object
   }
@@ -166,15 +167,15 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     if (own?.size === 0) written.delete(service)
   }
 
-  function start(nodeName: string): Informer<StatusObject> {
+  function start(nodeName: string): Informer<AnnouncementStatusObject> {
     // In layer 2 mode, watch the objects of all nodes, because the announcing node also deletes stale objects of other nodes.
-    const labelSelector = kind === "bgp" ? `${statusLabels.node}=${nodeName}` : undefined
+    const labelSelector = kind === "bgp" ? `${announcementStatusLabelKeys.node}=${nodeName}` : undefined
     const started = startInformer(omitUndefined({ ...collection, labelSelector }), (object) => {
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
-      const found = parseStatusObject(kind, object)
+      const found = parseAnnouncementStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${getName(object)} lacks a label; it is ignored`, {
-          labels: Object.values(statusLabels),
+        log.error(`${names.kind} ${getObjectName(object)} lacks a label; it is ignored`, {
+          labels: Object.values(announcementStatusLabelKeys),
         })
       return found
     })
@@ -182,7 +183,7 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     return started
   }
 
-  function onCacheChange(key: string, object: StatusObject | undefined): void {
+  function onCacheChange(key: string, object: AnnouncementStatusObject | undefined): void {
     const name = key.slice(key.indexOf("/") + 1)
     const before = serviceByName.get(name)
     if (before !== undefined && before !== object?.service) {
@@ -197,10 +198,13 @@ export function createServiceStatusWriter(kind: ServiceStatusKind, context: Writ
     if (object === undefined) return
     const { service } = object
     serviceByName.set(name, service)
-    objectsByService.set(service, (objectsByService.get(service) ?? new Map<string, StatusObject>()).set(name, object))
+    objectsByService.set(
+      service,
+      (objectsByService.get(service) ?? new Map<string, AnnouncementStatusObject>()).set(name, object),
+    )
     const own = written.get(service)?.get(name)
     // Forget the result of our last write once the watch has delivered that version or a newer one.
-    if (own && (own.uid !== object.uid || isVersionAtLeast(object.resourceVersion, own.resourceVersion)))
+    if (own && (own.uid !== object.uid || isResourceVersionAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)
   }

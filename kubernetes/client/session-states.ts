@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import { apiGroup } from "../../common/api-group.ts"
-import type { DesiredSessionStates, SessionState } from "../../config/cluster-api.ts"
+import type { DesiredBgpSessionStates, BgpSessionStatus } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok } from "../../common/result.ts"
-import { sessionStateCollection } from "./collections.ts"
+import { bgpSessionStateCollection } from "./collections.ts"
 import { isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
@@ -12,11 +12,11 @@ import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
 import { formatTimestamp } from "./time.ts"
 import {
-  mergePatch,
+  mergePatchContentType,
   pickReconciledFields,
   reconcileOwnedObject,
-  type SendRequest,
-  type WriterContext,
+  type ApiRequestSender,
+  type ResourceWriterContext,
 } from "./writer.ts"
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
@@ -27,12 +27,12 @@ const crdRetryMs = 90_000
  * Reconciles one BGPSessionState for each session of this node, and deletes those of removed peers. Writes nothing
  * while the CRD is missing.
  */
-export function createSessionStateWriter(context: WriterContext) {
+export function createBgpSessionStateWriter(context: ResourceWriterContext) {
   const { cluster, namespace, startInformer, log, time } = context
-  const collection = sessionStateCollection(namespace)
+  const collection = bgpSessionStateCollection(namespace)
   const { path, resource } = collection
   const reconciler = startReconciler({ description: "BGPSessionState objects", workers: 2, reconcile, log, time })
-  let desired: DesiredSessionStates | undefined
+  let desired: DesiredBgpSessionStates | undefined
   let informer: Informer<JsonObject> | undefined
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
@@ -43,12 +43,12 @@ export function createSessionStateWriter(context: WriterContext) {
     if (found === undefined) return remove(name, signal)
     const [peer, session] = found
     const labels = { [labelNames.node]: nodeName, [labelNames.peer]: peer }
-    const writeStatus = (object: JsonObject, send: SendRequest) =>
+    const writeStatus = (object: JsonObject, send: ApiRequestSender) =>
       replaceStatus(name, buildStatus(nodeName, peer, session), object, send)
     return reconcileOwnedObject(context, { collection, name, labels, spec: {}, writeStatus }, signal)
   }
 
-  async function replaceStatus(name: string, status: JsonObject, object: JsonObject, send: SendRequest) {
+  async function replaceStatus(name: string, status: JsonObject, object: JsonObject, send: ApiRequestSender) {
     const present = getObjectAt(object, "status")
     if (isDeepStrictEqual({ ...present }, status)) return ok(object)
     const removed = Object.fromEntries(Object.keys(present).map((field) => [field, null]))
@@ -56,7 +56,7 @@ export function createSessionStateWriter(context: WriterContext) {
       verb: "patch",
       path: `${path}/${name}/status`,
       resource: `${resource}/status`,
-      contentType: mergePatch,
+      contentType: mergePatchContentType,
       body: { metadata: { resourceVersion: getResourceVersion(object) }, status: { ...removed, ...status } },
     })
   }
@@ -86,7 +86,7 @@ export function createSessionStateWriter(context: WriterContext) {
 
   return {
     reconciler,
-    desire(next: DesiredSessionStates): void {
+    desire(next: DesiredBgpSessionStates): void {
       const before = desired?.sessions
       desired = next
       informer ??= start(next.nodeName)
@@ -115,7 +115,7 @@ function buildObjectName(node: string, peer: string): string {
 
 const maxErrorLength = 1024
 
-function buildStatus(node: string, peerName: string, session: SessionState): JsonObject {
+function buildStatus(node: string, peerName: string, session: BgpSessionStatus): JsonObject {
   const { peer, vrf, bgpStatus, bfdStatus, establishedSinceMs, lastError } = session
   return omitUndefined({
     bgpStatus,

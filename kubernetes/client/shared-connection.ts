@@ -2,7 +2,7 @@ import http2, { type ClientHttp2Session, type ClientHttp2Stream, constants, type
 import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dialTls } from "./dial.ts"
-import type { HttpResponse, HttpRequest, ClientTls } from "./exchange.ts"
+import type { HttpResponse, HttpRequest, ClientTlsOptions } from "./exchange.ts"
 import { sleep, type ClientClock } from "./time.ts"
 
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
@@ -25,9 +25,9 @@ const connectionWindowBytes = 1024 * streamWindowBytes
  * Multiplexes all requests over one HTTP/2 connection. HTTP/1.1 would need a connection for each of a speaker's 17 or
  * more watches.
  */
-export class SharedConnection {
+export class SharedHttp2Connection {
   readonly #server: URL
-  readonly #tls: ClientTls
+  readonly #tls: ClientTlsOptions
   readonly #time: ClientClock
   /** The connection for new requests. It resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
@@ -39,7 +39,7 @@ export class SharedConnection {
   /** The current session, and older sessions that still have requests. */
   readonly #sessions = new Set<Session>()
 
-  constructor(server: URL, tls: ClientTls, time: ClientClock) {
+  constructor(server: URL, tls: ClientTlsOptions, time: ClientClock) {
     this.#server = server
     this.#tls = tls
     this.#time = time
@@ -53,7 +53,7 @@ export class SharedConnection {
         return await session?.send(request, headers)
       } catch (error) {
         if (request.signal.aborted) this.check()
-        const isRepeatable = wasNotProcessed(error) || (isFailoverError(error) && request.method === "GET")
+        const isRepeatable = wasNotProcessed(error) || (isConnectionReplacedError(error) && request.method === "GET")
         if (repeats === maxRepeats || request.signal.aborted || !isRepeatable) throw error
       }
     }
@@ -228,7 +228,8 @@ function wasNotProcessed(error: unknown): boolean {
 }
 
 /** Returns true if a request failed because its unresponsive connection was replaced by a working one. */
-export const isFailoverError = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === "FAILOVER"
+export const isConnectionReplacedError = (error: unknown): boolean =>
+  (error as NodeJS.ErrnoException).code === "FAILOVER"
 
 const createFailoverError = (): Error =>
   Object.assign(new Error("the connection to the API server stopped responding and was replaced"), { code: "FAILOVER" })

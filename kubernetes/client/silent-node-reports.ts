@@ -1,15 +1,15 @@
 import type { ReceivedSilentNodeReport, SilentNodeReport } from "../../config/cluster-api.ts"
 import { validateSchema } from "../../config/resources/check.ts"
-import { silentNodeReportSpec } from "../resources/silent-node-report.ts"
-import { silentNodeCollection } from "./collections.ts"
+import { silentNodeReportSpecSchema } from "../resources/silent-node-report.ts"
+import { silentNodeReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { WriterContext } from "./writer.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 /** Writes this node's SilentNodeReport. */
-export const createSilentNodeReportWriter = (context: WriterContext) =>
-  createSpeakerReportWriter(silentNodeCollection(context.namespace), buildSpec, context, { isUrgent: true })
+export const createSilentNodeReportWriter = (context: ResourceWriterContext) =>
+  createSpeakerReportWriter(silentNodeReportCollection(context.namespace), buildSpec, context, { isUrgent: true })
 
 function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {
   const sinceMs = Math.max(0, nowMs - wallMs)
@@ -23,7 +23,7 @@ function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport
 
 /** Parses a SilentNodeReport. Returns undefined if it violates the schema. */
 export function parseSilentNodeReport(object: JsonObject): ReceivedSilentNodeReport | undefined {
-  const spec = validateSchema(silentNodeReportSpec, object["spec"], "spec")
+  const spec = validateSchema(silentNodeReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, silent, answered } = spec.value
   const silentForMs = new Map(silent.map(({ node, forMilliseconds }) => [node, forMilliseconds]))

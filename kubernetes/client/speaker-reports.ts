@@ -1,19 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isNotFound } from "./failure.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { Collection } from "./collections.ts"
-import { sendHedged } from "./hedge.ts"
+import type { ResourceCollection } from "./collections.ts"
+import { sendHedgedRequest } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
-import type { WriterContext } from "./writer.ts"
+import type { ResourceWriterContext } from "./writer.ts"
 
 /**
  * Creates a writer for a speaker's report, such as a ServiceReport. The object has the name of the node. If `isUrgent` is true, a
  * slow write is sent again without waiting for its response.
  */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
-  { path, resource, apiVersion, kind }: Collection,
+  { path, resource, apiVersion, kind }: ResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, getOwnPod, log, time }: WriterContext,
+  { cluster, namespace, getOwnPod, log, time }: ResourceWriterContext,
   { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })
@@ -40,7 +40,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
         },
         signal,
       })
-    const response = await (isUrgent ? sendHedged(send, time, signal) : send(signal))
+    const response = await (isUrgent ? sendHedgedRequest(send, time, signal) : send(signal))
     if (response.ok) return { kind: "done", hasWritten: true }
     const { error } = response
     if (isNotFound(error))

@@ -1,26 +1,26 @@
-import type { ServiceStatusWrite, WriteOutcome } from "../../config/cluster-api.ts"
+import type { ServiceStatusWrite, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import type { Cluster } from "./cluster.ts"
+import type { ApiServerClient } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "./json.ts"
-import { isVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
+import { isResourceVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
 import { type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
  * `services`. The PUT fails if the Service has changed since the addresses were chosen.
  */
-export function createStatusWriter(
-  cluster: Cluster,
+export function createLoadBalancerStatusWriter(
+  cluster: ApiServerClient,
   time: ClientClock,
   getCached: (key: string) => JsonObject | undefined,
 ) {
   // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
   const written = new Map<string, JsonObject>()
 
-  async function write(desired: ServiceStatusWrite): Promise<WriteOutcome> {
+  async function write(desired: ServiceStatusWrite): Promise<ServiceStatusWriteResult> {
     const current = await read(desired)
     if ("kind" in current) return current
     if (getUid(current.object) !== desired.uid) return { kind: "gone" }
@@ -28,7 +28,7 @@ export function createStatusWriter(
     return put(desired.key, withServiceStatus(current.object, desired, time.wallMs()))
   }
 
-  async function put(key: ServiceKey, body: JsonObject): Promise<WriteOutcome> {
+  async function put(key: ServiceKey, body: JsonObject): Promise<ServiceStatusWriteResult> {
     const response = await cluster.request({
       verb: "update",
       path: `${getServicePath(key)}/status`,
@@ -42,7 +42,7 @@ export function createStatusWriter(
     if (
       cached !== undefined &&
       getUid(cached) === getUid(response.value) &&
-      !isVersionAtLeast(getResourceVersion(cached), getResourceVersion(response.value))
+      !isResourceVersionAtLeast(getResourceVersion(cached), getResourceVersion(response.value))
     )
       written.set(key, response.value)
     return { kind: "written", resourceVersion: getResourceVersion(response.value) }
@@ -54,7 +54,7 @@ export function createStatusWriter(
   async function read({
     key,
     resourceVersion,
-  }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | WriteOutcome> {
+  }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | ServiceStatusWriteResult> {
     const candidates = [written.get(key), getCached(key)].filter((object) => object !== undefined)
     const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
@@ -66,7 +66,11 @@ export function createStatusWriter(
     write,
     getNewest,
     /** Updates only the conditions of a Service. `service` must be the result of `getNewest`. */
-    writeConditions: (key: ServiceKey, service: JsonObject, conditions: Conditions): Promise<WriteOutcome> =>
+    writeConditions: (
+      key: ServiceKey,
+      service: JsonObject,
+      conditions: Conditions,
+    ): Promise<ServiceStatusWriteResult> =>
       put(key, withStatusFields(service, { conditions: withConditions(service, conditions, time.wallMs()) })),
     /** Handles a watch event. `object` is undefined if the Service was deleted. */
     observe(key: string, object: JsonObject | undefined): void {
@@ -76,14 +80,14 @@ export function createStatusWriter(
       if (
         object === undefined ||
         getUid(object) !== getUid(own) ||
-        isVersionAtLeast(getResourceVersion(object), getResourceVersion(own))
+        isResourceVersionAtLeast(getResourceVersion(object), getResourceVersion(own))
       )
         written.delete(key)
     },
   }
 }
 
-export type StatusWriter = ReturnType<typeof createStatusWriter>
+export type LoadBalancerStatusWriter = ReturnType<typeof createLoadBalancerStatusWriter>
 type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
 
 function getServicePath(key: ServiceKey): string {
@@ -143,7 +147,7 @@ function buildCondition(
   return { ...before, type, ...condition, lastTransitionTime }
 }
 
-function toWriteOutcome(error: ApiFailure): WriteOutcome {
+function toWriteOutcome(error: ApiFailure): ServiceStatusWriteResult {
   if (error.kind === "unreachable") return { kind: "failed", message: error.message }
   if (error.status === 409) return { kind: "conflict" }
   if (error.status === 404) return { kind: "gone" }

@@ -1,31 +1,31 @@
-import type { ClusterHandlers } from "../../config/cluster-api.ts"
+import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { EndpointSliceFacts } from "./facts/endpoints.ts"
-import type { InformerConnection, Informer } from "./informer.ts"
+import type { InformerConnectionState, Informer } from "./informer.ts"
 import type { ClientClock } from "./time.ts"
 
 /** A subscribable view of watched Kubernetes objects. A subscriber gets the current state, and then every change. */
 export interface WatchTopic {
   isReady(): boolean
-  getConnections(): readonly InformerConnection[]
+  getConnections(): readonly InformerConnectionState[]
   /** Returns notifications that replay the current state. */
-  replay(): Iterable<TopicNotification>
-  listeners: Set<TopicListener>
+  replay(): Iterable<WatchTopicNotification>
+  listeners: Set<WatchTopicListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type TopicNotification = (on: ClusterHandlers) => void
+export type WatchTopicNotification = (on: ClusterWatchHandlers) => void
 
-export interface TopicListener {
-  notify(notification: TopicNotification): void
+export interface WatchTopicListener {
+  notify(notification: WatchTopicNotification): void
   onReady(): void
   onConnectionChange(): void
 }
 
 /** Creates a `WatchTopic` that sends a separate notification for each object of the informer. */
-export function createObjectTopic<T>(
+export function createPerObjectWatchTopic<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => TopicNotification,
+  toNotification: (key: string, value: T | undefined) => WatchTopicNotification,
 ): WatchTopic {
   const topic: WatchTopic = {
     isReady: () => informer.isListed,
@@ -45,7 +45,10 @@ export function createObjectTopic<T>(
  * Creates a `WatchTopic` that notifies about each Service's endpoints, merged from all of its EndpointSlices. If `services` is
  * set, only the Services in that informer are included.
  */
-export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, services?: Informer<unknown>): WatchTopic {
+export function createEndpointsWatchTopic(
+  informer: Informer<EndpointSliceFacts>,
+  services?: Informer<unknown>,
+): WatchTopic {
   const slicesByService = new Map<ServiceKey, Set<string>>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
@@ -58,7 +61,7 @@ export function createEndpointsTopic(informer: Informer<EndpointSliceFacts>, ser
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): TopicNotification {
+  function toNotification(key: ServiceKey): WatchTopicNotification {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -116,12 +119,12 @@ const burstMs = 25
 /**
  * Creates a `WatchTopic` that sends the complete state after changes, debounced. It waits for the first list of every informer.
  */
-export function createSnapshotTopic(
+export function createSnapshotWatchTopic(
   informers: readonly Informer<unknown>[],
-  toNotification: () => TopicNotification,
+  toNotification: () => WatchTopicNotification,
   time: ClientClock,
 ): WatchTopic {
-  let latest: TopicNotification | undefined
+  let latest: WatchTopicNotification | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
   const topic: WatchTopic = {
@@ -155,7 +158,7 @@ export function createSnapshotTopic(
   return topic
 }
 
-function notifyAll(topic: WatchTopic, notification: TopicNotification): void {
+function notifyAll(topic: WatchTopic, notification: WatchTopicNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
 function notifyReady(topic: WatchTopic): void {

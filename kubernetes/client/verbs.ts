@@ -9,4 +9,4 @@ export const httpMethodsByVerb = {
   delete: "DELETE",
 } as const
 
-export type Verb = keyof typeof httpMethodsByVerb
+export type ApiVerb = keyof typeof httpMethodsByVerb

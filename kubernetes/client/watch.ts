@@ -1,23 +1,23 @@
-import type { ClusterHandlers } from "../../config/cluster-api.ts"
-import type { ClientLog } from "./log.ts"
-import type { TopicNotification, WatchTopic } from "./topics.ts"
+import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
+import type { ApiClientLogger } from "./log.ts"
+import type { WatchTopicNotification, WatchTopic } from "./topics.ts"
 
 /**
  * Subscribes to watched objects. The handlers get the current state, then a call of `synced`, and then every change. No handler
  * is called synchronously, or after `stop`.
  */
-export function subscribeToTopics(
+export function subscribeToWatchTopics(
   topics: readonly WatchTopic[],
-  on: ClusterHandlers,
+  on: ClusterWatchHandlers,
   server: string,
-  log: ClientLog,
+  log: ApiClientLogger,
 ): { stop(): void } {
   let isSynced = false
   let isStopped = false
   let wasConnected: boolean | undefined
 
   // A handler that throws must not end the watch for the others.
-  const notify: (notification: TopicNotification) => void = (notification) => {
+  const notify: (notification: WatchTopicNotification) => void = (notification) => {
     if (isStopped) return
     try {
       notification(on)

@@ -1,52 +1,55 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
-import type { ApiRequest, Cluster } from "./cluster.ts"
-import type { Collection } from "./collections.ts"
+import type { ApiRequest, ApiServerClient } from "./cluster.ts"
+import type { ResourceCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { asStringMap, getObjectAt, type JsonObject } from "./json.ts"
-import type { ClientLog } from "./log.ts"
+import type { ApiClientLogger } from "./log.ts"
 import { getResourceVersion, withOwnerReference } from "./metadata.ts"
-import type { PodOwnerLookup } from "./own-pod.ts"
+import type { OwnPodReferenceLookup } from "./own-pod.ts"
 import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
 import type { ClientClock } from "./time.ts"
 
 /** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
-export interface WriterContext {
-  readonly cluster: Cluster
+export interface ResourceWriterContext {
+  readonly cluster: ApiServerClient
   /** The namespace of the objects. */
   readonly namespace: string
-  readonly getOwnPod: PodOwnerLookup
+  readonly getOwnPod: OwnPodReferenceLookup
   /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */
-  readonly startInformer: <T>(collection: Collection, keep: (object: JsonObject) => T | undefined) => Informer<T>
-  readonly log: ClientLog
+  readonly startInformer: <T>(
+    collection: ResourceCollection,
+    keep: (object: JsonObject) => T | undefined,
+  ) => Informer<T>
+  readonly log: ApiClientLogger
   readonly time: ClientClock
 }
 
-export const mergePatch = "application/merge-patch+json"
+export const mergePatchContentType = "application/merge-patch+json"
 
-export type ObjectResult = Result<JsonObject, ApiFailure>
+export type ApiObjectResult = Result<JsonObject, ApiFailure>
 /** Sends a request as part of one reconcile, and returns the object in the response. */
-export type SendRequest = (request: Omit<ApiRequest, "signal">) => Promise<ObjectResult>
+export type ApiRequestSender = (request: Omit<ApiRequest, "signal">) => Promise<ApiObjectResult>
 
 /** Describes an object whose owner is this process's Pod. `spec` is written only when the object is created. */
 interface OwnedObject {
-  readonly collection: Collection
+  readonly collection: ResourceCollection
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec?: JsonObject
   /** Brings the status of the existing object up to date. */
-  readonly writeStatus: (object: JsonObject, send: SendRequest) => Promise<ObjectResult>
+  readonly writeStatus: (object: JsonObject, send: ApiRequestSender) => Promise<ApiObjectResult>
 }
 
 /** Creates the object if it is missing, repairs its labels and owner, and then writes its status. */
 export async function reconcileOwnedObject(
-  { cluster, namespace, getOwnPod }: WriterContext,
+  { cluster, namespace, getOwnPod }: ResourceWriterContext,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
   let hasWritten = false
-  const send: SendRequest = async (request) => {
+  const send: ApiRequestSender = async (request) => {
     const response = await cluster.request({ ...request, signal })
     if (!response.ok) return response
     hasWritten ||= request.verb !== "get"
@@ -71,7 +74,7 @@ export async function reconcileOwnedObject(
       verb: "patch",
       path: `${path}/${name}`,
       resource,
-      contentType: mergePatch,
+      contentType: mergePatchContentType,
       body: { metadata },
     })
   }

@@ -1,8 +1,8 @@
 import { bfdProfileSchema as spec } from "../../config/resources/bfd-profile.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
-export const bfdProfileKind: ResourceKind = {
+export const bfdProfileKind: CrdDescription = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
   versions: [

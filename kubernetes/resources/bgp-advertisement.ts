@@ -1,8 +1,8 @@
 import { bgpAdvertisementSchema as spec } from "../../config/resources/bgp-advertisement.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
-export const bgpAdvertisementKind: ResourceKind = {
+export const bgpAdvertisementKind: CrdDescription = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
   versions: [

@@ -1,7 +1,7 @@
 import { bgpPeerSchema as v1beta2 } from "../../config/resources/bgp-peer.ts"
 import { integerField, labelsField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { PrinterColumn, ResourceKind } from "./kind.ts"
+import type { PrinterColumn, CrdDescription } from "./kind.ts"
 
 const legacySelector = objectField(
   {},
@@ -46,7 +46,7 @@ const columns: readonly PrinterColumn[] = [
   { name: "Multi Hops", path: ".spec.ebgpMultiHop", type: "string" },
 ]
 
-export const bgpPeerKind: ResourceKind = {
+export const bgpPeerKind: CrdDescription = {
   kind: "BGPPeer",
   plural: "bgppeers",
   hasConversionWebhook: true,

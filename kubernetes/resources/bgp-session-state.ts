@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { objectField, stringField } from "../../config/resources/schema.ts"
-import { unusedField } from "./fields.ts"
-import type { ResourceKind } from "./kind.ts"
+import { emptyObjectField } from "./fields.ts"
+import type { CrdDescription } from "./kind.ts"
 
 /** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s. */
 const status = objectField("The state of the session.", {
@@ -18,7 +18,7 @@ const status = objectField("The state of the session.", {
   lastError: stringField("Why the session is not up, or why it last went down."),
 })
 
-export const bgpSessionStateKind: ResourceKind = {
+export const bgpSessionStateKind: CrdDescription = {
   group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",
@@ -27,7 +27,7 @@ export const bgpSessionStateKind: ResourceKind = {
       name: "v1beta1",
       description: `The state of one BGP session of one node. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
       isStorage: true,
-      properties: { spec: unusedField(), status },
+      properties: { spec: emptyObjectField(), status },
       columns: [
         { name: "Node", path: ".status.node", type: "string" },
         { name: "Peer", path: ".status.peer", type: "string" },

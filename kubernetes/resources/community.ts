@@ -1,8 +1,8 @@
 import { communitySchema as spec } from "../../config/resources/community.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
-export const communityKind: ResourceKind = {
+export const communityKind: CrdDescription = {
   kind: "Community",
   plural: "communities",
   versions: [

@@ -1,5 +1,5 @@
 import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
 const condition = objectField(
@@ -42,7 +42,7 @@ const status = objectField("Whether the component accepted the configuration.", 
   result: enumField({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 
-export const configurationStateKind: ResourceKind = {
+export const configurationStateKind: CrdDescription = {
   kind: "ConfigurationState",
   plural: "configurationstates",
   versions: [

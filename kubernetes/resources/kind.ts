@@ -2,18 +2,18 @@ import { objectField, type TypedSchema, stringField } from "../../config/resourc
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The description of a custom resource from which its CRD is generated. */
-export interface ResourceKind {
+export interface CrdDescription {
   /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
   readonly kind: string
   readonly plural: string
   /** The API versions of the kind. Exactly one is the storage version. */
-  readonly versions: readonly ResourceVersion[]
+  readonly versions: readonly CrdVersionDescription[]
   /** True if a webhook converts between the versions. */
   readonly hasConversionWebhook?: boolean
 }
 
-export interface ResourceVersion {
+export interface CrdVersionDescription {
   readonly name: string
   readonly description: string
   readonly isStorage: boolean
@@ -51,7 +51,7 @@ export interface CustomResourceDefinition {
       readonly singular: string
     }
     readonly scope: "Namespaced"
-    readonly versions: readonly DefinitionVersion[]
+    readonly versions: readonly CrdManifestVersion[]
     readonly conversion?: object
   }
 }
@@ -63,7 +63,7 @@ interface Column {
   readonly priority?: number
 }
 
-export interface DefinitionVersion {
+export interface CrdManifestVersion {
   readonly additionalPrinterColumns?: readonly Column[]
   readonly deprecated?: boolean
   readonly deprecationWarning?: string
@@ -77,7 +77,7 @@ export interface DefinitionVersion {
 export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
-const buildObjectSchema = ({ description, properties, required = [] }: ResourceVersion): TypedSchema =>
+const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionDescription): TypedSchema =>
   objectField(
     description,
     {
@@ -103,7 +103,7 @@ const conversion = {
 }
 
 /** Builds the CustomResourceDefinition of a kind. */
-export function buildCrd(resource: ResourceKind): CustomResourceDefinition {
+export function buildCrd(resource: CrdDescription): CustomResourceDefinition {
   const { kind, plural, group = metallbApiGroup } = resource
   return {
     apiVersion: "apiextensions.k8s.io/v1",
@@ -119,7 +119,7 @@ export function buildCrd(resource: ResourceKind): CustomResourceDefinition {
   }
 }
 
-function buildDefinitionVersion(version: ResourceVersion): DefinitionVersion {
+function buildDefinitionVersion(version: CrdVersionDescription): CrdManifestVersion {
   const { deprecationWarning } = version
   const columns = version.columns.map(
     ({ name, path, type, isWide }): Column =>

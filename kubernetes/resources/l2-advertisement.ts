@@ -1,8 +1,8 @@
 import { l2AdvertisementSchema as spec } from "../../config/resources/l2-advertisement.ts"
 import { emptyStatusSchema } from "./fields.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
-export const l2AdvertisementKind: ResourceKind = {
+export const l2AdvertisementKind: CrdDescription = {
   kind: "L2Advertisement",
   plural: "l2advertisements",
   versions: [

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { findingReasons, maxServiceFindings } from "../../config/cluster-api.ts"
+import { serviceProblemReasons, maxServiceProblemsPerReport } from "../../config/cluster-api.ts"
 import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
 const finding = objectField(
   {},
@@ -12,7 +12,7 @@ const finding = objectField(
     reason: enumField({
       description:
         "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by a third node that checks for split brain. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
-      enum: [...findingReasons],
+      enum: [...serviceProblemReasons],
     }),
     message: stringField({
       maxLength: 1024,
@@ -27,7 +27,7 @@ const finding = objectField(
 )
 
 /** The schema of a ServiceReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
-export const serviceReportSpec = objectField(
+export const serviceReportSpecSchema = objectField(
   {},
   {
     node: stringField("The node of the reporting speaker."),
@@ -36,14 +36,14 @@ export const serviceReportSpec = objectField(
       description: "Time of the last report. It is renewed every 15 seconds while there are findings.",
     }),
     findings: arrayField(finding, {
-      maxItems: maxServiceFindings,
+      maxItems: maxServiceProblemsPerReport,
       description: "The problems found. Empty if there are none.",
     }),
   },
   ["node", "renewTime", "findings"],
 )
 
-export const serviceReportKind: ResourceKind = {
+export const serviceReportKind: CrdDescription = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",
@@ -52,7 +52,7 @@ export const serviceReportKind: ResourceKind = {
       name: "v1beta1",
       description: `The problems with Services that the speaker of one node has found. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
       isStorage: true,
-      properties: { spec: serviceReportSpec },
+      properties: { spec: serviceReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

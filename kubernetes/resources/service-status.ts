@@ -1,7 +1,7 @@
 import { celRule } from "../../config/resources/fields.ts"
 import { arrayField, objectField, stringField } from "../../config/resources/schema.ts"
-import { unusedField } from "./fields.ts"
-import type { PrinterColumn, ResourceKind } from "./kind.ts"
+import { emptyObjectField } from "./fields.ts"
+import type { PrinterColumn, CrdDescription } from "./kind.ts"
 
 /** Returns the schema of a string field that cannot be changed. */
 const immutableField = (description: string) =>
@@ -32,7 +32,7 @@ const defineColumns = (node: string): readonly PrinterColumn[] => [
   { name: "Service Namespace", path: ".status.serviceNamespace", type: "string" },
 ]
 
-export const serviceL2StatusKind: ResourceKind = {
+export const serviceL2StatusKind: CrdDescription = {
   kind: "ServiceL2Status",
   plural: "servicel2statuses",
   versions: [
@@ -40,13 +40,13 @@ export const serviceL2StatusKind: ResourceKind = {
       name: "v1beta1",
       description: "Which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
       isStorage: true,
-      properties: { spec: unusedField(), status: l2Status },
+      properties: { spec: emptyObjectField(), status: l2Status },
       columns: defineColumns("Allocated Node"),
     },
   ],
 }
 
-export const serviceBGPStatusKind: ResourceKind = {
+export const serviceBGPStatusKind: CrdDescription = {
   kind: "ServiceBGPStatus",
   plural: "servicebgpstatuses",
   versions: [
@@ -54,7 +54,7 @@ export const serviceBGPStatusKind: ResourceKind = {
       name: "v1beta1",
       description: "The BGP peers to which a node announces a Service. Written by speakers.",
       isStorage: true,
-      properties: { spec: unusedField(), status: bgpStatus },
+      properties: { spec: emptyObjectField(), status: bgpStatus },
       columns: defineColumns("Node"),
     },
   ],

@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { maxSilentNodes } from "../../config/cluster-api.ts"
+import { maxSilentNodesPerReport } from "../../config/cluster-api.ts"
 import { integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
-import type { ResourceKind } from "./kind.ts"
+import type { CrdDescription } from "./kind.ts"
 
 const silent = objectField(
   {},
@@ -16,7 +16,7 @@ const silent = objectField(
 )
 
 /** The schema of a SilentNodeReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
-export const silentNodeReportSpec = objectField(
+export const silentNodeReportSpecSchema = objectField(
   {},
   {
     node: stringField("The node of the reporting speaker."),
@@ -25,18 +25,18 @@ export const silentNodeReportSpec = objectField(
       description: "Time of the last report. The speaker renews it every second while any node does not answer.",
     }),
     silent: arrayField(silent, {
-      maxItems: maxSilentNodes,
+      maxItems: maxSilentNodesPerReport,
       description: "The nodes that do not answer the reporting speaker. Empty if all nodes answer.",
     }),
     answered: arrayField(stringField(), {
-      maxItems: maxSilentNodes,
+      maxItems: maxSilentNodesPerReport,
       description: "The nodes that still answer the reporting speaker.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const silentNodeReportKind: ResourceKind = {
+export const silentNodeReportKind: CrdDescription = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",
@@ -46,7 +46,7 @@ export const silentNodeReportKind: ResourceKind = {
       description:
         "The nodes that do not answer the speaker of one node. The controller reads these reports and decides whether a node is dead.",
       isStorage: true,
-      properties: { spec: silentNodeReportSpec },
+      properties: { spec: silentNodeReportSpecSchema },
       required: ["spec"],
       columns: [{ name: "Renewed", path: ".spec.renewTime", type: "date" }],
     },

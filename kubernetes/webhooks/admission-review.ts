@@ -2,8 +2,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
 import { isObject, type JsonObject, getObjectAt, asString } from "../client/json.ts"
-import type { ReviewResult, ReviewRequest } from "./review.ts"
-import type { Operation, WebhookRule } from "./rules.ts"
+import type { AdmissionDecision, WebhookValidationRequest } from "./review.ts"
+import type { AdmissionOperation, ValidatingWebhookRule } from "./rules.ts"
 
 /** The request of an AdmissionReview. */
 export interface AdmissionRequest {
@@ -13,7 +13,7 @@ export interface AdmissionRequest {
 }
 
 const versions = ["admission.k8s.io/v1", "admission.k8s.io/v1beta1"]
-const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies Operation[]
+const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies AdmissionOperation[]
 
 /** Parses an AdmissionReview. The error is a message for the client. */
 export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
@@ -26,10 +26,10 @@ export function readAdmissionReview(body: unknown): Result<AdmissionRequest, str
 }
 
 /** Extracts the object to validate from an admission request. If it violates the schema, the error names the invalid fields. */
-export function readReviewRequest(
+export function readWebhookValidationRequest(
   { request }: AdmissionRequest,
-  { kind, version }: WebhookRule,
-): Result<ReviewRequest, string> {
+  { kind, version }: ValidatingWebhookRule,
+): Result<WebhookValidationRequest, string> {
   const operation = asString(request["operation"])
   if (!operations.includes(operation))
     return err(`request.operation ${JSON.stringify(operation)} is not CREATE, UPDATE or DELETE`)
@@ -48,11 +48,11 @@ export function readReviewRequest(
   }
   const namespace = asString(getObjectAt(object, "metadata")["namespace"]) || asString(request["namespace"])
   const name = facts.name || asString(request["name"])
-  return ok({ kind, operation: operation as Operation, namespace, object: { ...facts, name } })
+  return ok({ kind, operation: operation as AdmissionOperation, namespace, object: { ...facts, name } })
 }
 
 /** Builds the AdmissionReview that allows or denies a request. */
-export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: ReviewResult): JsonObject {
+export function buildAdmissionResponse({ apiVersion, uid }: AdmissionRequest, review: AdmissionDecision): JsonObject {
   const response =
     review.decision === "allowed"
       ? { allowed: true, status: { code: 200 }, warnings: review.warnings.length > 0 ? review.warnings : undefined }

@@ -6,7 +6,7 @@ import { convertBGPPeer } from "../resources/convert.ts"
 const versions = ["apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"]
 const convertible = ["metallb.io/v1beta1", "metallb.io/v1beta2"]
 
-export interface ConversionResult {
+export interface ConversionReviewResult {
   readonly response: JsonObject
   /** The reason why the conversion failed. The response contains it too. */
   readonly failure?: string
@@ -16,7 +16,7 @@ export interface ConversionResult {
  * Converts all objects of a ConversionReview, or responds with `Failure`. Returns an error only if the body is not a
  * ConversionReview.
  */
-export function convertReview(body: unknown): Result<ConversionResult, string> {
+export function handleConversionReview(body: unknown): Result<ConversionReviewResult, string> {
   const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
     return err(`the body is not a ConversionReview of ${versions.join(" or ")}`)

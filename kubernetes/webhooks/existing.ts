@@ -1,13 +1,13 @@
 import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import type { Cluster } from "../client/cluster.ts"
-import { type Collection, nodeCollection } from "../client/collections.ts"
+import type { ApiServerClient } from "../client/cluster.ts"
+import { type ResourceCollection, nodeCollection } from "../client/collections.ts"
 import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ExistingResourceListName } from "./review.ts"
+import type { ConfigurationListName } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -18,14 +18,14 @@ const maxPages = 200
  * Lists the existing configuration from the API server, because a cache may miss recent writes. Skips objects that
  * violate the schema. The error is MetalLB's message.
  */
-export async function readExistingResources(
-  cluster: Cluster,
+export async function listExistingConfiguration(
+  cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ExistingResourceListName[],
+  needed: readonly ConfigurationListName[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ExistingResourceListName, unknown>> = {}
+  const found: Partial<Record<ConfigurationListName, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -37,8 +37,8 @@ export async function readExistingResources(
 }
 
 function formatListError(
-  name: ExistingResourceListName,
-  needed: readonly ExistingResourceListName[],
+  name: ConfigurationListName,
+  needed: readonly ConfigurationListName[],
   kind: string,
   inner: string,
 ): string {
@@ -48,7 +48,7 @@ function formatListError(
 
 function toValidFacts(
   objects: readonly JsonObject[],
-  { kind }: Collection<ConfigurationKind>,
+  { kind }: ResourceCollection<ConfigurationKind>,
 ): readonly ResourceFacts[] {
   return objects.flatMap((object) => {
     const facts = toResourceFacts(object, kind)
@@ -56,7 +56,10 @@ function toValidFacts(
   })
 }
 
-async function list(cluster: Cluster, { path, resource }: Collection): Promise<Result<readonly JsonObject[], string>> {
+async function list(
+  cluster: ApiServerClient,
+  { path, resource }: ResourceCollection,
+): Promise<Result<readonly JsonObject[], string>> {
   const found: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {

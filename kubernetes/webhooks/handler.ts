@@ -1,18 +1,23 @@
 import type { BgpMode } from "../../config/modes.ts"
-import type { Cluster } from "../client/cluster.ts"
-import { stringifyExactJson, parseExactJson } from "../../common/exact-json.ts"
-import type { ClientLog } from "../client/log.ts"
+import type { ApiServerClient } from "../client/cluster.ts"
+import { stringifyLosslessJson, tryParseLosslessJson } from "../../common/exact-json.ts"
+import type { ApiClientLogger } from "../client/log.ts"
 import {
   type AdmissionRequest,
   readAdmissionReview,
-  readReviewRequest,
+  readWebhookValidationRequest,
   buildAdmissionResponse,
   buildAdmissionError,
 } from "./admission-review.ts"
-import { convertReview } from "./conversion-review.ts"
-import { readExistingResources } from "./existing.ts"
-import { prepareReview, type ReviewResult, type ReviewRequest, reviewAdmission } from "./review.ts"
-import { conversionPath, type WebhookRule, webhookRules } from "./rules.ts"
+import { handleConversionReview } from "./conversion-review.ts"
+import { listExistingConfiguration } from "./existing.ts"
+import {
+  prepareAdmissionReview,
+  type AdmissionDecision,
+  type WebhookValidationRequest,
+  reviewAdmission,
+} from "./review.ts"
+import { conversionWebhookPath, type ValidatingWebhookRule, validatingWebhookRules } from "./rules.ts"
 
 export interface WebhookRequestHead {
   readonly method: string
@@ -30,23 +35,23 @@ export interface WebhookResponse {
 }
 
 export interface WebhookOptions {
-  readonly cluster: Cluster
+  readonly cluster: ApiServerClient
   /** The namespace in which Troupe is installed. */
   readonly namespace: string
   /** The BGP backend whose validation rules apply. Default `native`. */
   readonly mode?: BgpMode
-  readonly log: ClientLog
+  readonly log: ApiClientLogger
 }
 
-export interface Webhooks {
+export interface WebhookHandler {
   /** Checks the method, path and content type before the body is read. Returns an error response if one is wrong. */
   refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
-  counts(): readonly WebhookCount[]
+  counts(): readonly WebhookRequestCount[]
 }
 
-export interface WebhookCount {
+export interface WebhookRequestCount {
   readonly path: string
   readonly outcome: Outcome
   readonly count: number
@@ -58,8 +63,8 @@ type Outcome = "allowed" | "denied" | "converted" | "bad-request" | "failed" | "
 const maxInFlight = 32
 
 /** Creates the validating webhooks for `metallb.io` objects, and the conversion webhook for BGPPeers. */
-export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions): Webhooks {
-  const rules = new Map(webhookRules.map((rule) => [rule.path, rule]))
+export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookOptions): WebhookHandler {
+  const rules = new Map(validatingWebhookRules.map((rule) => [rule.path, rule]))
   const counted = new Map<string, { readonly path: string; readonly outcome: Outcome; count: number }>()
   let inFlight = 0
 
@@ -91,7 +96,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
   }
 
   function refuseByHead({ method, path, contentType }: WebhookRequestHead): WebhookResponse | undefined {
-    if (!rules.has(path) && path !== conversionPath) return toTextResponse(404, "not found")
+    if (!rules.has(path) && path !== conversionWebhookPath) return toTextResponse(404, "not found")
     if (method !== "POST") return refuseRequest(path, 405, "use POST")
     if (contentType.split(";")[0]?.trim().toLowerCase() === "application/json") return undefined
     return refuseRequest(
@@ -104,11 +109,11 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
   async function route(request: WebhookRequest): Promise<WebhookResponse | undefined> {
     const { path, body } = request
     const rule = rules.get(path)
-    if (rule === undefined && path !== conversionPath) return undefined
+    if (rule === undefined && path !== conversionWebhookPath) return undefined
     const early = refuseByHead(request)
     if (early !== undefined) return early
     const refuse = (status: number, message: string) => refuseRequest(path, status, message)
-    const parsed = parseExactJson(body)
+    const parsed = tryParseLosslessJson(body)
     if (parsed === undefined) return refuse(400, "the body is not JSON")
     if (rule === undefined) return convert(parsed, refuse)
     const admission = readAdmissionReview(parsed)
@@ -122,8 +127,8 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     }
   }
 
-  async function admit(admission: AdmissionRequest, rule: WebhookRule) {
-    const read = readReviewRequest(admission, rule)
+  async function admit(admission: AdmissionRequest, rule: ValidatingWebhookRule) {
+    const read = readWebhookValidationRequest(admission, rule)
     if (!read.ok) {
       count(rule.path, "bad-request")
       log.error("cannot parse the object in an admission request", {
@@ -146,20 +151,21 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
     return buildAdmissionResponse(admission, verdict)
   }
 
-  async function decide(request: ReviewRequest): Promise<ReviewResult> {
-    const prepared = prepareReview(request, namespace)
+  async function decide(request: WebhookValidationRequest): Promise<AdmissionDecision> {
+    const prepared = prepareAdmissionReview(request, namespace)
     if ("review" in prepared) return prepared.review
-    const existing = await readExistingResources(cluster, namespace, prepared.needed)
+    const existing = await listExistingConfiguration(cluster, namespace, prepared.needed)
     if (!existing.ok) return { decision: "denied", text: existing.error }
     return reviewAdmission(request, existing.value, namespace, mode)
   }
 
   function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {
-    const converted = convertReview(parsed)
+    const converted = handleConversionReview(parsed)
     if (!converted.ok) return refuse(400, converted.error)
     const { response, failure } = converted.value
-    count(conversionPath, failure === undefined ? "converted" : "failed")
-    if (failure !== undefined) log.error("a BGPPeer was not converted", { webhook: conversionPath, error: failure })
+    count(conversionWebhookPath, failure === undefined ? "converted" : "failed")
+    if (failure !== undefined)
+      log.error("a BGPPeer was not converted", { webhook: conversionWebhookPath, error: failure })
     return toJsonResponse(200, response)
   }
 
@@ -169,7 +175,7 @@ export function createWebhooks({ cluster, namespace, mode, log }: WebhookOptions
 const toJsonResponse = (status: number, value: unknown): WebhookResponse => ({
   status,
   type: "application/json",
-  body: stringifyExactJson(value),
+  body: stringifyLosslessJson(value),
 })
 const toTextResponse = (status: number, message: string): WebhookResponse => ({
   status,

@@ -1,36 +1,33 @@
 import { compileConfiguration } from "../../config/compile.ts"
 import type { BGPAdvertisementSpec, BGPPeerSpec, ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
-import { type BgpMode, findModeWarnings } from "../../config/modes.ts"
+import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Operation } from "./rules.ts"
+import type { AdmissionOperation } from "./rules.ts"
 
 /** A create, update or delete that the admission webhook must validate. The object has already passed schema validation. */
-export interface ReviewRequest {
+export interface WebhookValidationRequest {
   readonly kind: ConfigurationKind
-  readonly operation: Operation
+  readonly operation: AdmissionOperation
   readonly namespace: string
   /** The object to write or, for DELETE, the existing object. */
   readonly object: ResourceFacts
 }
 
-export type ReviewResult =
+export type AdmissionDecision =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
   /** The request is denied. `text` has one of MetalLB's messages per line, first the one that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
 /** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
-export type ExistingResourceListName = Exclude<
-  keyof ConfigurationFacts,
-  "bfdProfiles" | "passwordSecrets" | "namespaces"
->
+export type ConfigurationListName = Exclude<keyof ConfigurationFacts, "bfdProfiles" | "passwordSecrets" | "namespaces">
 
-const allowed: ReviewResult = { decision: "allowed", warnings: [] }
-const deny = (text: string): ReviewResult => ({ decision: "denied", text })
+const allowed: AdmissionDecision = { decision: "allowed", warnings: [] }
+const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ExistingResourceListName, ...ExistingResourceListName[]]
+type ListNames = readonly [ConfigurationListName, ...ConfigurationListName[]]
 
 /** For each kind, the lists of existing resources that its validation needs. The list of the kind itself comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
@@ -44,10 +41,10 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 /**
  * Decides an admission request if that needs no other objects. Otherwise returns the resource lists that `reviewAdmission` needs.
  */
-export function prepareReview(
-  { kind, operation, namespace }: ReviewRequest,
+export function prepareAdmissionReview(
+  { kind, operation, namespace }: WebhookValidationRequest,
   installNamespace: string,
-): { readonly review: ReviewResult } | { readonly needed: readonly ExistingResourceListName[] } {
+): { readonly review: AdmissionDecision } | { readonly needed: readonly ConfigurationListName[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
@@ -57,11 +54,11 @@ export function prepareReview(
 
 /** Validates the whole configuration that would result from the request. */
 export function reviewAdmission(
-  request: ReviewRequest,
+  request: WebhookValidationRequest,
   existing: Partial<ConfigurationFacts>,
   installNamespace: string,
   mode: BgpMode = "native",
-): ReviewResult {
+): AdmissionDecision {
   const { kind, operation, object } = request
   if (kind === "BFDProfile") {
     const user = existing.peers?.find(({ spec }) => operation === "DELETE" && spec.bfdProfile === object.name)
@@ -77,7 +74,7 @@ export function reviewAdmission(
     return deny([...texts, ...(more > 0 ? [`… and ${more} more`] : [])].join("\n"))
   }
   const isDeprecated = kind === "BGPPeer" && operation === "CREATE" && object.spec["disableMP"] === true
-  const notes = findModeWarnings(mode, facts).filter(
+  const notes = findBgpModeWarnings(mode, facts).filter(
     (note) => note.object.kind === kind && [note.object.name, note.other].includes(object.name),
   )
   return { decision: "allowed", warnings: [...(isDeprecated ? [deprecated] : []), ...notes.map(({ text }) => text)] }

@@ -2,9 +2,9 @@ import type { ConfigurationKind } from "../../config/validation-error.ts"
 
 /** This file defines the validating webhooks. Their paths and operations are the same as MetalLB's. */
 
-export type Operation = "CREATE" | "UPDATE" | "DELETE"
+export type AdmissionOperation = "CREATE" | "UPDATE" | "DELETE"
 
-export interface WebhookRule {
+export interface ValidatingWebhookRule {
   /** The webhook's name in the ValidatingWebhookConfiguration. */
   readonly name: string
   readonly path: string
@@ -12,18 +12,18 @@ export interface WebhookRule {
   readonly version: "v1beta1" | "v1beta2"
   readonly resource: string
   /** The operations for which the webhook is registered. The handler also accepts the others. */
-  readonly operations: readonly Operation[]
+  readonly operations: readonly AdmissionOperation[]
 }
 
-export const conversionPath = "/convert"
+export const conversionWebhookPath = "/convert"
 
 const defineRule = (
   kind: ConfigurationKind,
   resource: string,
   name: string,
-  operations: readonly Operation[] = ["CREATE", "UPDATE"],
-  version: WebhookRule["version"] = "v1beta1",
-): WebhookRule => ({
+  operations: readonly AdmissionOperation[] = ["CREATE", "UPDATE"],
+  version: ValidatingWebhookRule["version"] = "v1beta1",
+): ValidatingWebhookRule => ({
   name: `${name}.metallb.io`,
   path: `/validate-metallb-io-${version}-${kind.toLowerCase()}`,
   kind,
@@ -32,7 +32,7 @@ const defineRule = (
   operations,
 })
 
-export const webhookRules: readonly WebhookRule[] = [
+export const validatingWebhookRules: readonly ValidatingWebhookRule[] = [
   defineRule("BGPPeer", "bgppeers", "bgppeersvalidationwebhook", undefined, "v1beta2"),
   defineRule("IPAddressPool", "ipaddresspools", "ipaddresspoolvalidationwebhook"),
   defineRule("BGPAdvertisement", "bgpadvertisements", "bgpadvertisementvalidationwebhook"),

@@ -1,11 +1,11 @@
 import { setTimeout } from "node:timers/promises"
-import { buildArpRequestFrame, decodeArpClaim } from "../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
-import type { Environment, NetworkInterface } from "../../supervision/environment.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import type { LabClient } from "../client.ts"
-import type { Host } from "../layout.ts"
+import type { LabHost } from "../layout.ts"
 
 const retransmitMs = 25
 
@@ -13,7 +13,7 @@ const retransmitMs = 25
  * Returns the only interface of a simulated host.
  * @throws {Error} if it has none.
  */
-export function getClientInterface({ packets }: Environment): NetworkInterface {
+export function getClientInterface({ packets }: ActorEnvironment): NetworkInterface {
   const interfaces = packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
   return interfaces.value[0]
@@ -25,8 +25,8 @@ export function getClientInterface({ packets }: Environment): NetworkInterface {
  * @throws {Error} if the host cannot open a packet socket.
  */
 export function createSimulatedClient(
-  environment: Environment,
-  host: Host,
+  environment: ActorEnvironment,
+  host: LabHost,
   macs: ReadonlyMap<string, string>,
 ): LabClient {
   const { index: interfaceIndex, mac } = getClientInterface(environment)
@@ -37,14 +37,14 @@ export function createSimulatedClient(
       frames: "arp-claim",
       source: host.address,
       encode: buildArpRequestFrame,
-      decode: decodeArpClaim,
+      decode: decodeArpIpMacBinding,
     },
     ipv6: {
       name: "NDP",
       frames: "neighbour-advertisement",
       source: host.address6,
       encode: buildSolicitationFrame,
-      decode: decodeAdvertisementClaim,
+      decode: decodeNdpIpMacBinding,
     },
   } as const
   return {

@@ -1,10 +1,10 @@
 import { randomInt } from "node:crypto"
 import { setTimeout } from "node:timers/promises"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
-import type { Endpoint, Environment, Network } from "../../supervision/environment.ts"
-import { simulate } from "../../supervision/simulator/environment.ts"
+import type { Endpoint, ActorEnvironment, SocketApi } from "../../supervision/environment.ts"
+import { createSimulator } from "../../supervision/simulator/environment.ts"
 import type { LabClient } from "../client.ts"
-import { gossipPort, type Host, type LabLayout } from "../layout.ts"
+import { gossipPort, type LabHost, type LabLayout } from "../layout.ts"
 import type { LabNetwork } from "../network.ts"
 import { getClientInterface, createSimulatedClient } from "./client.ts"
 
@@ -17,7 +17,7 @@ export class SimulatedNetwork implements LabNetwork {
   readonly kind = "simulated"
   readonly macs = new Map<string, string>()
   readonly client: LabClient
-  readonly #simulator = simulate(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
+  readonly #simulator = createSimulator(randomInt(2 ** 31), { maxSteps: Number.POSITIVE_INFINITY })
   readonly #layout: LabLayout
   /** The IPv4 addresses of the nodes whose link was taken down by fault injection. */
   readonly #cutLinks = new Set<string>()
@@ -33,7 +33,7 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Returns the environment for a new process on the host. */
-  boot(host: Host): Environment {
+  boot(host: LabHost): ActorEnvironment {
     const linkLocal = host.address6.replace(/^.*::/, "fe80::")
     const environment = this.#simulator.environment(host.name, { addresses: [host.address, host.address6, linkLocal] })
     if (this.#cutLinks.has(host.address)) this.#simulator.network.setLink(host.name, "eth0", false)
@@ -45,11 +45,11 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Ends the host's process as SIGKILL would. Its kernel keeps running. */
-  killProcess({ name }: Host): void {
+  killProcess({ name }: LabHost): void {
     this.#simulator.network.killProcess(name)
   }
 
-  async cutLink({ name, address }: Host, isCut: boolean): Promise<void> {
+  async cutLink({ name, address }: LabHost, isCut: boolean): Promise<void> {
     const { network } = this.#simulator
     this.#cutLinks[isCut ? "add" : "delete"](address)
     network.setLink(name, "eth0", !isCut)
@@ -57,7 +57,7 @@ export class SimulatedNetwork implements LabNetwork {
     else network.heal(name)
   }
 
-  async cutGossip({ address }: Host, isCut: boolean): Promise<void> {
+  async cutGossip({ address }: LabHost, isCut: boolean): Promise<void> {
     this.#cutGossip[isCut ? "add" : "delete"](address)
   }
 
@@ -77,7 +77,7 @@ export class SimulatedNetwork implements LabNetwork {
   }
 
   /** Wraps a host's sockets so that blocked gossip traffic is sent to an unused address, where it is lost. */
-  #filterGossip(host: Host, network: Network): Network {
+  #filterGossip(host: LabHost, network: SocketApi): SocketApi {
     const route = <T extends Endpoint>(to: T): T =>
       to.port === gossipPort && (this.#cutGossip.has(host.address) || this.#cutGossip.has(to.address))
         ? { ...to, address: this.#layout.switch.address }

@@ -8,12 +8,12 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { speakerFlags } from "../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../daemon/flags/parse.ts"
 import { parseTlsSettings } from "../../daemon/flags/tls.ts"
-import { HttpPorts } from "../../daemon/http/ports.ts"
-import { createJsonLog } from "../../daemon/logging.ts"
+import { HttpListenerSet } from "../../daemon/http/ports.ts"
+import { createJsonLogger } from "../../daemon/logging.ts"
 import type { ShutdownCause } from "../../daemon/signals.ts"
 import { runSpeaker } from "../../daemon/speaker.ts"
-import type { Actor, ThreadEntry } from "../../supervision/actor.ts"
-import type { Host } from "../layout.ts"
+import type { Actor, ThreadEntryPoint } from "../../supervision/actor.ts"
+import type { LabHost } from "../layout.ts"
 import type { RunningProgram } from "../processes.ts"
 import type { SimulatedNetwork } from "./network.ts"
 
@@ -23,7 +23,7 @@ import type { SimulatedNetwork } from "./network.ts"
  */
 export function startSimulatedSpeaker(
   network: SimulatedNetwork,
-  host: Host,
+  host: LabHost,
   args: readonly string[],
   logFile: string,
 ): RunningProgram {
@@ -32,8 +32,8 @@ export function startSimulatedSpeaker(
   const tls = parseTlsSettings("", "", "")
   if (!tls.ok) throw new Error(tls.error)
   const descriptor = fs.openSync(logFile, "a")
-  const log = createJsonLog("info", descriptor)
-  const ports = new HttpPorts(log)
+  const log = createJsonLogger("info", descriptor)
+  const ports = new HttpListenerSet(log)
   const killed = Promise.withResolvers<ShutdownCause>()
   const ended = runSpeaker({
     flags: flags.value,
@@ -74,7 +74,7 @@ const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): 
     gossip: gossip && toInlineEntry(gossip, gossipActor),
   })
 
-const toInlineEntry = <Message>({ config }: ThreadEntry<Message>, actor: object): ThreadEntry<Message> => ({
+const toInlineEntry = <Message>({ config }: ThreadEntryPoint<Message>, actor: object): ThreadEntryPoint<Message> => ({
   kind: "inline",
   actor: actor as Actor<unknown, unknown, Message>,
   config,

@@ -1,12 +1,12 @@
-import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
-import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { type AnnouncedAddressLookup, findArpNdpDropReason } from "../ethernet/answers.ts"
+import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { broadcastMac, isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { type ArpError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
+import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
 /** The reasons for not replying to an ARP frame. */
-export type ArpDrop =
-  | { readonly reason: "malformed"; readonly error: ArpError | TruncatedError }
+export type ArpDropReason =
+  | { readonly reason: "malformed"; readonly error: ArpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The packet is a reply or has an unknown operation. */
   | { readonly reason: "arp-reply"; readonly operation: number }
@@ -21,7 +21,7 @@ export type ArpDrop =
   /** This node announces the requested address, but only on other interfaces. */
   | { readonly reason: "not-match-interface"; readonly target: Ip }
 
-export type ArpVerdict =
+export type ArpReplyDecision =
   | {
       readonly decision: "reply"
       readonly target: Ip
@@ -31,7 +31,7 @@ export type ArpVerdict =
       /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array
     }
-  | ({ readonly decision: "drop" } & ArpDrop)
+  | ({ readonly decision: "drop" } & ArpDropReason)
 
 const zeroMac = new Uint8Array(6)
 
@@ -39,8 +39,8 @@ const zeroMac = new Uint8Array(6)
  * Decides whether the interface with this MAC replies to an ARP frame, and builds the reply (RFC 826, "Packet
  * Reception"). ARP Probes and Announcements (RFC 5227) are treated like other requests. Never throws.
  */
-export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): ArpVerdict {
-  const frame = decodeFrame(request)
+export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: AnnouncedAddressLookup): ArpReplyDecision {
+  const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
   if (etherType !== etherTypes.arp) return { decision: "drop", reason: "ether-type", actual: etherType }
@@ -55,7 +55,7 @@ export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: Resp
   if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const dropReason = findDropReason(answers, target)
+  const dropReason = findArpNdpDropReason(answers, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,

@@ -8,7 +8,7 @@ import { bfdPorts } from "./iana.ts"
  * discriminator and a sequence number.
  */
 
-export interface EchoPath {
+export interface BfdEchoAddresses {
   /** This node's MAC. Like `neighbourMac`, it has six bytes. */
   readonly ownMac: Uint8Array
   readonly neighbourMac: Uint8Array
@@ -18,7 +18,7 @@ export interface EchoPath {
 }
 
 /** The payload of an Echo packet. `discriminator` is that of the sending session. */
-export interface Echo {
+export interface BfdEchoPayload {
   readonly discriminator: number
   readonly sequence: number
 }
@@ -33,7 +33,7 @@ const magic = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
 const udp = 17
 
 /** Builds the Ethernet frame of an IPv4 Echo packet (RFC 5881 §4). */
-export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
+export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload): Uint8Array {
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)
   const own = ipToBytes(path.own)
@@ -67,7 +67,7 @@ export function encodeEcho(path: EchoPath, echo: Echo): Uint8Array {
 /** A decoded BFD frame: a neighbor's Control packet, which reveals the neighbor's MAC, or an Echo packet that has looped back. */
 export type BfdFrame =
   | { readonly kind: "control"; readonly from: Ip; readonly mac: Uint8Array }
-  | ({ readonly kind: "echo"; readonly address: Ip } & Echo)
+  | ({ readonly kind: "echo"; readonly address: Ip } & BfdEchoPayload)
 
 /** Decodes a BFD frame. Returns undefined for any other frame. Never throws. */
 export function decodeBfdFrame(bytes: Uint8Array): BfdFrame | undefined {

@@ -1,6 +1,6 @@
 import { bfdDiagnostics } from "./iana.ts"
-import type { BfdPacket, State } from "./packet.ts"
-import type { RemoteState, Session, BfdSettings } from "./state.ts"
+import type { BfdPacket, BfdSessionState } from "./packet.ts"
+import type { BfdRemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
   getSlowTransmitIntervalUs,
   computeDetectionTimeUs,
@@ -22,7 +22,7 @@ import {
  */
 
 /** An input of the BFD state machine. */
-export type Event =
+export type BfdFsmEvent =
   /** Starts the session, initially or after `disable`. */
   | { readonly kind: "enable" }
   /** Takes the session to AdminDown and signals that to the peer (RFC 5880 §6.8.16). */
@@ -30,27 +30,27 @@ export type Event =
   | { readonly kind: "settings"; readonly settings: BfdSettings }
   | { readonly kind: "received"; readonly packet: BfdPacket }
   | { readonly kind: "echo-received"; readonly sequence: number }
-  | { readonly kind: "timer"; readonly timer: Timer }
+  | { readonly kind: "timer"; readonly timer: BfdTimerName }
 
 /** The timers of a session: transmission and detection, for Control and for Echo packets. */
-export type Timer = "transmit" | "detect" | "echo" | "echo-detect"
+export type BfdTimerName = "transmit" | "detect" | "echo" | "echo-detect"
 
 /** An action that the caller of `step` must perform. */
-export type Effect =
+export type BfdFsmEffect =
   | { readonly kind: "send"; readonly packet: BfdPacket }
   | { readonly kind: "send-echo"; readonly sequence: number }
   /** Starts the named timer, and replaces it if it is already running. */
-  | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
-  | { readonly kind: "cancel-timer"; readonly timer: Timer }
-  | { readonly kind: "state-changed"; readonly from: State; readonly to: State }
+  | { readonly kind: "set-timer"; readonly timer: BfdTimerName; readonly afterMs: number }
+  | { readonly kind: "cancel-timer"; readonly timer: BfdTimerName }
+  | { readonly kind: "state-changed"; readonly from: BfdSessionState; readonly to: BfdSessionState }
 
-type Step = readonly [Session, readonly Effect[]]
+type Step = readonly [BfdSession, readonly BfdFsmEffect[]]
 
 /**
  * State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the
  * state.
  */
-const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
+const table: { readonly [S in BfdSessionState]: { readonly [P in BfdSessionState]?: BfdSessionState } } = {
   "admin-down": {},
   down: { down: "init", init: "up" },
   init: { "admin-down": "down", init: "up", up: "up" },
@@ -61,7 +61,7 @@ const table: { readonly [S in State]: { readonly [P in State]?: State } } = {
 const echoWindow = 64
 
 /** Creates a session in the AdminDown state. It stays there until an `enable` event. */
-export const createSession = (settings: BfdSettings, localDiscriminator: number): Session => ({
+export const createBfdSession = (settings: BfdSettings, localDiscriminator: number): BfdSession => ({
   settings,
   localDiscriminator,
   state: "admin-down",
@@ -76,7 +76,7 @@ export const createSession = (settings: BfdSettings, localDiscriminator: number)
 })
 
 /** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
-export function step(session: Session, event: Event, random: number): Step {
+export function step(session: BfdSession, event: BfdFsmEvent, random: number): Step {
   switch (event.kind) {
     case "enable":
       return session.state === "admin-down"
@@ -101,7 +101,7 @@ export function step(session: Session, event: Event, random: number): Step {
   }
 }
 
-function onTimer(session: Session, timer: Timer, random: number): Step {
+function onTimer(session: BfdSession, timer: BfdTimerName, random: number): Step {
   switch (timer) {
     case "transmit":
       return transmit({ ...session, pacedUs: 0 }, random)
@@ -121,7 +121,7 @@ function onTimer(session: Session, timer: Timer, random: number): Step {
 }
 
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
-function onPacket(before: Session, packet: BfdPacket, random: number): Step {
+function onPacket(before: BfdSession, packet: BfdPacket, random: number): Step {
   const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
   // "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
@@ -140,7 +140,7 @@ function onPacket(before: Session, packet: BfdPacket, random: number): Step {
   )
 }
 
-const toRemoteState = (packet: BfdPacket): RemoteState => ({
+const toRemoteState = (packet: BfdPacket): BfdRemoteState => ({
   discriminator: packet.myDiscriminator,
   state: packet.state,
   diagnostic: packet.diagnostic,
@@ -152,14 +152,14 @@ const toRemoteState = (packet: BfdPacket): RemoteState => ({
 })
 
 /** Applies the new intervals when the Final bit arrives (RFC 5880 §6.5). */
-function endPollSequence(session: Session, final: boolean): Session {
+function endPollSequence(session: BfdSession, final: boolean): BfdSession {
   if (!final || session.poll === "none") return session
   if (session.poll === "repeat") return { ...session, poll: "sent" }
   return { ...session, poll: "none", transmitUs: session.desiredMinTxUs, receiveUs: session.requiredMinRxUs }
 }
 
 /** Changes the state and sends a Control packet at once (RFC 5880 §6.8.7). */
-function changeState(session: Session, to: State, diagnosticCode: number, random: number): Step {
+function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: number, random: number): Step {
   const { state: from, settings } = session
   const changed = { ...session, state: to, diagnostic: diagnosticCode }
   const next =
@@ -169,7 +169,7 @@ function changeState(session: Session, to: State, diagnosticCode: number, random
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
-function changeSettings(before: Session, settings: BfdSettings, random: number): Step {
+function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getSlowTransmitIntervalUs(settings)
   // When echo mode is turned off, forget that an Echo packet has returned. One must return again before losses count as a
   // failure.
@@ -179,7 +179,7 @@ function changeSettings(before: Session, settings: BfdSettings, random: number):
   return chain(transmit(session, random), adjustEcho)
 }
 
-const hasSameParameters = (a: Session, b: Session): boolean =>
+const hasSameParameters = (a: BfdSession, b: BfdSession): boolean =>
   a.desiredMinTxUs === b.desiredMinTxUs &&
   a.requiredMinRxUs === b.requiredMinRxUs &&
   a.settings.detectMultiplier === b.settings.detectMultiplier &&
@@ -189,7 +189,7 @@ const hasSameParameters = (a: Session, b: Session): boolean =>
  * Advertises new intervals (RFC 5880 §6.8.3). While Up, a longer transmit or shorter receive interval takes effect only
  * after the Poll Sequence. Other changes apply at once.
  */
-function advertise(session: Session, desiredMinTxUs: number, requiredMinRxUs: number): Session {
+function advertise(session: BfdSession, desiredMinTxUs: number, requiredMinRxUs: number): BfdSession {
   const advertised = { ...session, desiredMinTxUs, requiredMinRxUs }
   if (session.state !== "up")
     return { ...advertised, poll: "none", transmitUs: desiredMinTxUs, receiveUs: requiredMinRxUs }
@@ -203,43 +203,43 @@ function advertise(session: Session, desiredMinTxUs: number, requiredMinRxUs: nu
 }
 
 /** Sends a packet and schedules the next, unless periodic transmission is forbidden. */
-function transmit(session: Session, random: number): Step {
+function transmit(session: BfdSession, random: number): Step {
   if (!canTransmit(session)) return pace(session, random)
   const paced = startPacing(session, random)
   return [paced[0], [send(session, session.poll === "none" ? undefined : "poll"), ...paced[1]]]
 }
 
 /** Returns true if periodic Control packets may be sent (RFC 5880 §6.8.7). */
-function canTransmit({ settings, state, remote, poll }: Session): boolean {
+function canTransmit({ settings, state, remote, poll }: BfdSession): boolean {
   if (remote === undefined) return !settings.passive
   if (remote.requiredMinRxUs === 0) return false
   return !(remote.demand && state === "up" && remote.state === "up" && poll === "none")
 }
 
 /** Starts, restarts or cancels the transmit timer. A shorter interval applies at once, and a longer one after the next packet. */
-function pace(session: Session, random: number): Step {
+function pace(session: BfdSession, random: number): Step {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
   const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
   return isDue ? startPacing(session, random) : [session, []]
 }
 
-function startPacing(session: Session, random: number): Step {
+function startPacing(session: BfdSession, random: number): Step {
   const pacedUs = computeTransmitIntervalUs(session)
   const afterMs = applyJitterMs(pacedUs, session.settings.detectMultiplier, random)
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 
-function restartDetectionTimer(session: Session): Step {
+function restartDetectionTimer(session: BfdSession): Step {
   const timeUs = computeDetectionTimeUs(session)
   return [session, timeUs === undefined ? [] : [{ kind: "set-timer", timer: "detect", afterMs: timeUs / 1000 }]]
 }
 
-function forgetRemote(session: Session): Session {
+function forgetRemote(session: BfdSession): BfdSession {
   const { remote: _, ...withoutRemote } = session
   return withoutRemote
 }
 
-function send(session: Session, bit: "poll" | "final" | undefined): Effect {
+function send(session: BfdSession, bit: "poll" | "final" | undefined): BfdFsmEffect {
   const { settings, state, remote } = session
   const packet: BfdPacket = {
     diagnostic: session.diagnostic,
@@ -259,7 +259,7 @@ function send(session: Session, bit: "poll" | "final" | undefined): Effect {
 }
 
 /** Starts or stops the Echo function (RFC 5880 §6.8.9). */
-function adjustEcho(session: Session): Step {
+function adjustEcho(session: BfdSession): Step {
   const isActive = computeEchoIntervalUs(session) !== undefined
   if (isActive === session.echo.isActive) return [session, []]
   const next = { ...session, echo: { ...session.echo, isActive } }
@@ -267,7 +267,7 @@ function adjustEcho(session: Session): Step {
   return chain(sendEcho(next), (now) => [now, now.echo.hasReturned ? watchEchoes(now) : []])
 }
 
-function sendEcho(session: Session): Step {
+function sendEcho(session: BfdSession): Step {
   const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return [session, []]
   const sequence = (session.echo.sequence + 1) >>> 0
@@ -280,26 +280,26 @@ function sendEcho(session: Session): Step {
   ]
 }
 
-function onEchoReturned(session: Session, sequence: number): Step {
+function onEchoReturned(session: BfdSession, sequence: number): Step {
   const age = (session.echo.sequence - sequence) >>> 0
   if (!session.echo.isActive || age >= echoWindow) return [session, []]
   const next = { ...session, echo: { ...session.echo, hasReturned: true } }
   return [next, watchEchoes(next)]
 }
 
-function watchEchoes(session: Session): readonly Effect[] {
+function watchEchoes(session: BfdSession): readonly BfdFsmEffect[] {
   const intervalUs = computeEchoIntervalUs(session)
   if (intervalUs === undefined) return []
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
 /** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is unknown. */
-export const computeAdminDownLingerMs = (session: Session): number =>
+export const computeAdminDownLingerMs = (session: BfdSession): number =>
   (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 
-const cancel = (timer: Timer): Effect => ({ kind: "cancel-timer", timer })
+const cancel = (timer: BfdTimerName): BfdFsmEffect => ({ kind: "cancel-timer", timer })
 
-function chain(first: Step, ...rest: readonly ((session: Session) => Step)[]): Step {
+function chain(first: Step, ...rest: readonly ((session: BfdSession) => Step)[]): Step {
   let [session, effects] = first
   for (const next of rest) {
     const [after, more] = next(session)

@@ -1,4 +1,4 @@
-import type { State } from "./packet.ts"
+import type { BfdSessionState } from "./packet.ts"
 
 /** The local parameters of a BFD session. Intervals are in microseconds. */
 export interface BfdSettings {
@@ -14,14 +14,14 @@ export interface BfdSettings {
 }
 
 /** The state variables of a BFD session (RFC 5880 §6.8.1). */
-export interface Session {
+export interface BfdSession {
   readonly settings: BfdSettings
   readonly localDiscriminator: number
-  readonly state: State
+  readonly state: BfdSessionState
   /** The diagnostic code of the last state change. */
   readonly diagnostic: number
   /** The fields of the peer's last Control packet. Absent if none was received within the Detection Time. */
-  readonly remote?: RemoteState
+  readonly remote?: BfdRemoteState
   /** The advertised bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
@@ -46,9 +46,9 @@ interface EchoState {
 }
 
 /** The fields of the peer's last Control packet. */
-export interface RemoteState {
+export interface BfdRemoteState {
   readonly discriminator: number
-  readonly state: State
+  readonly state: BfdSessionState
   readonly diagnostic: number
   readonly demand: boolean
   readonly detectMultiplier: number

@@ -1,4 +1,4 @@
-import type { Session, BfdSettings } from "./state.ts"
+import type { BfdSession, BfdSettings } from "./state.ts"
 
 /** The minimum transmit interval of a session that is not Up: one second (RFC 5880 §6.8.3). */
 const slowUs = 1_000_000
@@ -9,15 +9,15 @@ const u32 = 2 ** 32
 export const getSlowTransmitIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
 /** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
-export const computeTransmitIntervalUs = ({ transmitUs, remote }: Session): number =>
+export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): number =>
   Math.max(transmitUs, remote?.requiredMinRxUs ?? initialRemoteMinRxUs)
 
 /** Returns the Detection Time (RFC 5880 §6.8.4), or undefined while the peer is unknown. */
-export const computeDetectionTimeUs = ({ receiveUs, remote }: Session): number | undefined =>
+export const computeDetectionTimeUs = ({ receiveUs, remote }: BfdSession): number | undefined =>
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
 /** Returns the peer's Detection Time for our packets, or undefined while the peer is unknown. */
-export const computeRemoteDetectionTimeUs = (session: Session): number | undefined =>
+export const computeRemoteDetectionTimeUs = (session: BfdSession): number | undefined =>
   session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTransmitIntervalUs(session)
 
 /**
@@ -29,7 +29,7 @@ export function applyJitterMs(intervalUs: number, detectMultiplier: number, rand
 }
 
 /** Returns the Echo interval, or undefined unless the session is Up and both sides allow echoes (RFC 5880 §6.8.9). */
-export function computeEchoIntervalUs({ settings, state, remote }: Session): number | undefined {
+export function computeEchoIntervalUs({ settings, state, remote }: BfdSession): number | undefined {
   if (settings.echoIntervalUs === undefined || state !== "up" || !remote?.requiredMinEchoRxUs) return undefined
   return Math.max(settings.echoIntervalUs, remote.requiredMinEchoRxUs)
 }

@@ -3,16 +3,26 @@ import { asTrans } from "./iana.ts"
 import { toDataView } from "./writer.ts"
 
 /** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
-export type SegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
+export type AsPathSegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
 export interface AsPathSegment {
-  readonly type: SegmentType
+  readonly type: AsPathSegmentType
   /** The AS numbers of the segment. There are 1 to 255. */
   readonly asns: readonly number[]
 }
 export type AsPath = readonly AsPathSegment[]
 
-const types: Readonly<Record<number, SegmentType>> = { 1: "set", 2: "sequence", 3: "confed-sequence", 4: "confed-set" }
-const codes: Readonly<Record<SegmentType, number>> = { set: 1, sequence: 2, "confed-sequence": 3, "confed-set": 4 }
+const types: Readonly<Record<number, AsPathSegmentType>> = {
+  1: "set",
+  2: "sequence",
+  3: "confed-sequence",
+  4: "confed-set",
+}
+const codes: Readonly<Record<AsPathSegmentType, number>> = {
+  set: 1,
+  sequence: 2,
+  "confed-sequence": 3,
+  "confed-set": 4,
+}
 
 /** Encodes an AS path. In the 2-octet form, a larger number is written as AS_TRANS (RFC 6793 §4.2.2). */
 export function encodeAsPath(path: AsPath, fourOctet: boolean): Uint8Array {
@@ -57,7 +67,7 @@ export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPa
 }
 
 /** Returns the AS path length. A set counts as 1, and confederation segments as 0 (RFC 4271 §9.1.2.2, RFC 5065 §5.3). */
-export function countPathLength(path: AsPath): number {
+export function countAsPathLength(path: AsPath): number {
   let length = 0
   for (const segment of path) {
     if (segment.type === "sequence") length += segment.asns.length
@@ -71,7 +81,7 @@ export function countPathLength(path: AsPath): number {
  * AS_PATH.
  */
 export function mergeAs4Path(path: AsPath, as4Path: AsPath): AsPath {
-  let lead = countPathLength(path) - countPathLength(as4Path)
+  let lead = countAsPathLength(path) - countAsPathLength(as4Path)
   if (lead < 0) return path
   const kept: AsPathSegment[] = []
   for (const segment of path) {

@@ -22,17 +22,17 @@ import { asTrans } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** The value of the ORIGIN attribute (RFC 4271 §5.1.1). */
-export type Origin = "igp" | "egp" | "incomplete"
+export type BgpOrigin = "igp" | "egp" | "incomplete"
 
 /** The path attributes of an UPDATE (RFC 4271 §5). */
 export interface PathAttributes extends Communities {
-  readonly origin?: Origin
+  readonly origin?: BgpOrigin
   readonly asPath?: AsPath
   readonly nextHop?: Ip
   readonly multiExitDisc?: number
   readonly localPref?: number
   readonly atomicAggregate?: true
-  readonly aggregator?: Aggregator
+  readonly aggregator?: AggregatorAttribute
   readonly mpReach?: MpReach
   readonly mpUnreach?: MpUnreach
   /** The AS4_PATH attribute. It is used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
@@ -41,7 +41,7 @@ export interface PathAttributes extends Communities {
   readonly unknown?: readonly UnknownAttribute[]
 }
 
-export interface Aggregator {
+export interface AggregatorAttribute {
   readonly asn: number
   readonly identifier: Ip
 }
@@ -53,15 +53,15 @@ export interface UnknownAttribute {
 }
 
 /** The negotiated capabilities that affect attribute encoding. */
-export interface AttributeContext {
+export interface AttributeEncodingOptions {
   /** True if both sides advertised support for 4-octet AS numbers (RFC 6793). */
   readonly fourOctet: boolean
 }
 
-export const OPTIONAL = 0x80
-export const TRANSITIVE = 0x40
-export const PARTIAL = 0x20
-export const EXTENDED_LENGTH = 0x10
+export const OPTIONAL_ATTRIBUTE_FLAG = 0x80
+export const TRANSITIVE_ATTRIBUTE_FLAG = 0x40
+export const PARTIAL_ATTRIBUTE_FLAG = 0x20
+export const EXTENDED_LENGTH_FLAG = 0x10
 
 /** The codec of one attribute, and the handling of a malformed value (RFC 7606 §7). */
 export interface AttributeCodec<T> {
@@ -71,8 +71,8 @@ export interface AttributeCodec<T> {
   readonly malformed: "withdraw" | "discard" | "reset"
   /** Returns false if this value must be treated as an unknown attribute. If the function is absent, every value is supported. */
   readonly isSupported?: (bytes: Uint8Array) => boolean
-  encode(value: T, context: AttributeContext): Uint8Array
-  decode(bytes: Uint8Array, context: AttributeContext): Result<T, string>
+  encode(value: T, context: AttributeEncodingOptions): Uint8Array
+  decode(bytes: Uint8Array, context: AttributeEncodingOptions): Result<T, string>
 }
 
 type Known = Required<Omit<PathAttributes, "unknown">>
@@ -81,7 +81,7 @@ type Known = Required<Omit<PathAttributes, "unknown">>
 export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Known[K]> } = {
   origin: {
     code: 1,
-    flags: TRANSITIVE,
+    flags: TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: (origin) => Uint8Array.of(origins.indexOf(origin)),
     decode(bytes) {
@@ -92,42 +92,42 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
   },
   asPath: {
     code: 2,
-    flags: TRANSITIVE,
+    flags: TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: (path, { fourOctet }) => encodeAsPath(path, fourOctet),
     decode: (bytes, { fourOctet }) => decodeAsPath(bytes, fourOctet),
   },
   nextHop: {
     code: 3,
-    flags: TRANSITIVE,
+    flags: TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: ipToBytes,
     decode: decodeIpv4,
   },
   multiExitDisc: {
     code: 4,
-    flags: OPTIONAL,
+    flags: OPTIONAL_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: encodeUint32,
     decode: decodeUint32,
   },
   localPref: {
     code: 5,
-    flags: TRANSITIVE,
+    flags: TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: encodeUint32,
     decode: decodeUint32,
   },
   atomicAggregate: {
     code: 6,
-    flags: TRANSITIVE,
+    flags: TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "discard",
     encode: () => new Uint8Array(0),
     decode: (bytes) => (bytes.length === 0 ? ok(true) : rejectLength(0, bytes)),
   },
   aggregator: {
     code: 7,
-    flags: OPTIONAL | TRANSITIVE,
+    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "discard",
     encode: ({ asn, identifier }, { fourOctet }) =>
       concatBytes([fourOctet ? encodeUint32(asn) : encodeUint16(asn > 0xffff ? asTrans : asn), ipToBytes(identifier)]),
@@ -142,7 +142,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
   },
   communities: {
     code: 8,
-    flags: OPTIONAL | TRANSITIVE,
+    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: (communities) => concatBytes(sortCommunities(communities).map(encodeUint32)),
     decode(bytes) {
@@ -154,7 +154,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
   },
   mpReach: {
     code: 14,
-    flags: OPTIONAL,
+    flags: OPTIONAL_ATTRIBUTE_FLAG,
     malformed: "reset",
     isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
@@ -162,7 +162,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
   },
   mpUnreach: {
     code: 15,
-    flags: OPTIONAL,
+    flags: OPTIONAL_ATTRIBUTE_FLAG,
     malformed: "reset",
     isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
@@ -170,28 +170,28 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
   },
   extendedCommunities: {
     code: 16,
-    flags: OPTIONAL | TRANSITIVE,
+    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: encodeExtendedCommunities,
     decode: decodeExtendedCommunities,
   },
   largeCommunities: {
     code: 32,
-    flags: OPTIONAL | TRANSITIVE,
+    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "withdraw",
     encode: encodeLargeCommunities,
     decode: decodeLargeCommunities,
   },
   as4Path: {
     code: 17,
-    flags: OPTIONAL | TRANSITIVE,
+    flags: OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG,
     malformed: "discard",
     encode: (path) => encodeAsPath(path, true),
     decode: (bytes) => decodeAsPath(bytes, true),
   },
 }
 
-const origins: readonly Origin[] = ["igp", "egp", "incomplete"]
+const origins: readonly BgpOrigin[] = ["igp", "egp", "incomplete"]
 
 const rejectLength = (need: number, bytes: Uint8Array): { ok: false; error: string } =>
   err(`length ${bytes.length}, want ${need}`)
@@ -209,13 +209,13 @@ function decodeIpv4(bytes: Uint8Array): Result<Ip, string> {
  * Encodes attributes in ascending order of type code (RFC 4271 §4.3), with MP_REACH_NLRI and MP_UNREACH_NLRI first (RFC 7606
  * §5.1). A value of more than 255 octets uses the Extended Length flag.
  */
-export function encodeAttributes(attributes: PathAttributes, context: AttributeContext): Uint8Array {
+export function encodeAttributes(attributes: PathAttributes, context: AttributeEncodingOptions): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
   const add = <T>(codec: AttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
       parts.push({
         code: codec.code,
-        bytes: withAttributeHeader(codec.flags, codec.code, codec.encode(value, context)),
+        bytes: prependAttributeHeader(codec.flags, codec.code, codec.encode(value, context)),
       })
     }
   }
@@ -223,15 +223,15 @@ export function encodeAttributes(attributes: PathAttributes, context: AttributeC
     add(attributeCodecs[name] as AttributeCodec<unknown>, attributes[name])
   }
   for (const { flags, code, value } of attributes.unknown ?? []) {
-    parts.push({ code, bytes: withAttributeHeader(flags, code, value) })
+    parts.push({ code, bytes: prependAttributeHeader(flags, code, value) })
   }
   return concatBytes(parts.sort((a, b) => getSortRank(a.code) - getSortRank(b.code)).map(({ bytes }) => bytes))
 }
 
 const getSortRank = (code: number): number => (code === 14 || code === 15 ? code - 15 : code)
 
-export function withAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
+export function prependAttributeHeader(flags: number, code: number, value: Uint8Array): Uint8Array {
   return value.length > 255
-    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH, code), encodeUint16(value.length), value])
-    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH, code, value.length), value])
+    ? concatBytes([Uint8Array.of(flags | EXTENDED_LENGTH_FLAG, code), encodeUint16(value.length), value])
+    : concatBytes([Uint8Array.of(flags & ~EXTENDED_LENGTH_FLAG, code, value.length), value])
 }

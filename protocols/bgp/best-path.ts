@@ -1,6 +1,6 @@
 import { ipToNumber, type Ip } from "../ip.ts"
-import { countPathLength } from "./as-path.ts"
-import type { Origin } from "./attributes.ts"
+import { countAsPathLength } from "./as-path.ts"
+import type { BgpOrigin } from "./attributes.ts"
 import type { ReceivedRoute } from "./rib-in.ts"
 
 /** A route and the session on which it was received. */
@@ -19,7 +19,7 @@ export interface PathCandidate {
  */
 export function selectBestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
   let remaining = filterLowest(candidates, ({ route }) => -route.localPref)
-  remaining = filterLowest(remaining, ({ route }) => countPathLength(route.asPath))
+  remaining = filterLowest(remaining, ({ route }) => countAsPathLength(route.asPath))
   remaining = filterLowest(remaining, ({ route }) => originRank[route.origin])
   remaining = [...Map.groupBy(remaining, getNeighbourAs).values()].flatMap((group) =>
     filterLowest(group, ({ route }) => route.med),
@@ -32,7 +32,7 @@ export function selectBestPaths(candidates: readonly PathCandidate[]): readonly 
   })
 }
 
-const originRank: Readonly<Record<Origin, number>> = { igp: 0, egp: 1, incomplete: 2 }
+const originRank: Readonly<Record<BgpOrigin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
 /** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
 function getNeighbourAs({ route: { asPath } }: PathCandidate): number | undefined {

@@ -1,5 +1,5 @@
 import { type Capability, getCapabilityCode } from "./capability.ts"
-import { type AfiSafi, toFamily } from "./family.ts"
+import { type AfiSafi, afiSafiToFamily } from "./family.ts"
 import { afi, capabilityNames } from "./iana.ts"
 
 /**
@@ -46,7 +46,7 @@ function describeValue(capability: Capability): string {
 }
 
 function describeFamily(number: AfiSafi): string {
-  const family = toFamily(number)
+  const family = afiSafiToFamily(number)
   if (family === undefined) return `AFI ${number.afi} SAFI ${number.safi}`
   return family === "ipv4" ? "IPv4 unicast" : "IPv6 unicast"
 }

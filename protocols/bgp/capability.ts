@@ -12,7 +12,7 @@ export type Capability =
   | { readonly kind: "extended-next-hop"; readonly encodings: readonly (AfiSafi & { readonly nextHopAfi: number })[] }
   /** Extended Message, which allows messages of up to 65535 octets (RFC 8654). */
   | { readonly kind: "extended-message" }
-  | GracefulRestart
+  | GracefulRestartCapability
   /** Support for 4-octet AS numbers, with the sender's AS number (RFC 6793). */
   | { readonly kind: "four-octet-as"; readonly asn: number }
   /** Enhanced Route Refresh (RFC 7313). */
@@ -20,7 +20,7 @@ export type Capability =
   | { readonly kind: "unknown"; readonly code: number; readonly value: Uint8Array }
 
 /** The Graceful Restart capability (RFC 4724 §3). */
-export interface GracefulRestart {
+export interface GracefulRestartCapability {
   readonly kind: "graceful-restart"
   readonly restarting: boolean
   /** The Notification bit: routes are also kept after a NOTIFICATION other than Cease/Hard Reset (RFC 8538 §2). */
@@ -75,7 +75,12 @@ function encodeValue(capability: Capability): Uint8Array {
   }
 }
 
-function encodeGracefulRestart({ restarting, notifications, seconds, families }: GracefulRestart): Uint8Array {
+function encodeGracefulRestart({
+  restarting,
+  notifications,
+  seconds,
+  families,
+}: GracefulRestartCapability): Uint8Array {
   const flags = (restarting ? restartFlag : 0) | (notifications ? notificationFlag : 0)
   return concatBytes([
     encodeUint16(flags | Math.min(seconds, 0xfff)),
@@ -121,7 +126,7 @@ const decodeNextHopEncodings = (view: DataView): (AfiSafi & { nextHopAfi: number
     nextHopAfi: view.getUint16(i * 6 + 4),
   }))
 
-function decodeGracefulRestart(view: DataView): GracefulRestart {
+function decodeGracefulRestart(view: DataView): GracefulRestartCapability {
   const flags = view.getUint16(0)
   return {
     kind: "graceful-restart",

@@ -1,17 +1,17 @@
 import { ipToNumber } from "../ip.ts"
-import type { Session, State } from "./session.ts"
+import type { BgpSession, BgpFsmState } from "./session.ts"
 
 /** Which of two connections to a peer to keep. It is `both` while that cannot be decided. */
 export type CollisionResolution = "both" | "first" | "second"
 
-const unconnected: ReadonlySet<State> = new Set(["idle", "active"])
+const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
 /**
  * Decides which of two connections to a peer to keep (RFC 4271 §6.8). The peer opened `second`. An established session wins.
  * Otherwise, once both OPENs are accepted, the connection opened by the side with the higher BGP identifier wins. On a tie, the
  * higher AS number decides (RFC 6286 §2.3). If `isFirstInbound` is true, the peer also opened `first` and has abandoned it.
  */
-export function resolveCollision(first: Session, second: Session, isFirstInbound: boolean): CollisionResolution {
+export function resolveCollision(first: BgpSession, second: BgpSession, isFirstInbound: boolean): CollisionResolution {
   if (first.state === "established") return "first"
   if (unconnected.has(first.state) || isFirstInbound || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"
@@ -19,7 +19,7 @@ export function resolveCollision(first: Session, second: Session, isFirstInbound
   return isLocalPreferred(second) ? "first" : "second"
 }
 
-function isLocalPreferred({ identifier, negotiated, config }: Session): boolean {
+function isLocalPreferred({ identifier, negotiated, config }: BgpSession): boolean {
   if (identifier === undefined || negotiated === undefined) return false
   const { peerIdentifier, peerASN } = negotiated
   if (identifier === peerIdentifier) return config.myASN > peerASN

@@ -1,22 +1,22 @@
 import { ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
-  type AttributeContext,
+  type AttributeEncodingOptions,
   attributeCodecs,
-  EXTENDED_LENGTH,
-  OPTIONAL,
-  PARTIAL,
+  EXTENDED_LENGTH_FLAG,
+  OPTIONAL_ATTRIBUTE_FLAG,
+  PARTIAL_ATTRIBUTE_FLAG,
   type PathAttributes,
   type AttributeCodec,
-  TRANSITIVE,
+  TRANSITIVE_ATTRIBUTE_FLAG,
   type UnknownAttribute,
 } from "./attributes.ts"
-import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
+import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
+import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import { toDataView } from "./writer.ts"
 
 /** An error that does not reset the session (RFC 7606 §2): attribute discard or treat-as-withdraw. */
-export interface AttributeError {
+export interface PathAttributeError {
   readonly code: number
   readonly treatment: "discard" | "withdraw"
   readonly reason: string
@@ -24,7 +24,7 @@ export interface AttributeError {
 
 interface Decoded {
   readonly attributes: PathAttributes
-  readonly errors: readonly AttributeError[]
+  readonly errors: readonly PathAttributeError[]
 }
 
 interface Raw {
@@ -47,10 +47,13 @@ const onceOnly: ReadonlySet<number> = new Set([14, 15])
  * Decodes the path attributes of an UPDATE. Fails only for errors that must reset the session. Other errors are returned
  * together with the decoded attributes.
  */
-export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): Result<Decoded, ProtocolError> {
+export function decodeAttributes(
+  bytes: Uint8Array,
+  context: AttributeEncodingOptions,
+): Result<Decoded, BgpProtocolError> {
   const found: Record<string, unknown> = {}
   const unknown: UnknownAttribute[] = []
-  const errors: AttributeError[] = []
+  const errors: PathAttributeError[] = []
   const seen = new Set<number>()
   for (const raw of splitAttributes(bytes, errors)) {
     if (seen.has(raw.code)) {
@@ -62,12 +65,12 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
     const name = byCode.get(raw.code)
     if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
-      if ((raw.flags & OPTIONAL) === 0) return rejectUnrecognized(raw)
+      if ((raw.flags & OPTIONAL_ATTRIBUTE_FLAG) === 0) return rejectUnrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
     const codec = attributeCodecs[name] as AttributeCodec<unknown>
-    const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL | TRANSITIVE)) !== 0
+    const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG)) !== 0
     const value = codec.decode(raw.value, context)
     if (!value.ok && codec.malformed === "reset") return rejectMalformed(raw, value.error)
     if (value.ok && (!hasWrongFlags || codec.malformed === "reset")) found[name] = value.value
@@ -87,12 +90,12 @@ export function decodeAttributes(bytes: Uint8Array, context: AttributeContext): 
 }
 
 /** Splits the path attributes without decoding them. A length error causes treat-as-withdraw (RFC 7606 §4). */
-function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generator<Raw> {
+function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Generator<Raw> {
   const view = toDataView(bytes)
   let at = 0
   while (at < bytes.length) {
     const flags = view.getUint8(at)
-    const header = (flags & EXTENDED_LENGTH) === 0 ? 3 : 4
+    const header = (flags & EXTENDED_LENGTH_FLAG) === 0 ? 3 : 4
     if (bytes.length - at < header) {
       errors.push({ code: 0, treatment: "withdraw", reason: `${bytes.length - at} octets left over` })
       return
@@ -109,7 +112,7 @@ function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generato
     }
     const end = at + header + length
     yield {
-      flags: flags & (OPTIONAL | TRANSITIVE | PARTIAL),
+      flags: flags & (OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG | PARTIAL_ATTRIBUTE_FLAG),
       code,
       value: bytes.subarray(at + header, end),
       whole: bytes.subarray(at, end),
@@ -119,27 +122,30 @@ function* splitAttributes(bytes: Uint8Array, errors: AttributeError[]): Generato
 }
 
 /** Merges AS4_PATH into AS_PATH, but only for a peer without 4-octet AS support (RFC 6793 §4.2.3, §6). */
-function joinAsPaths({ as4Path, ...attributes }: PathAttributes, { fourOctet }: AttributeContext): PathAttributes {
+function joinAsPaths(
+  { as4Path, ...attributes }: PathAttributes,
+  { fourOctet }: AttributeEncodingOptions,
+): PathAttributes {
   if (as4Path === undefined || fourOctet || attributes.asPath === undefined) return attributes
   return { ...attributes, asPath: mergeAs4Path(attributes.asPath, as4Path) }
 }
 
-const rejectAttributeList = (reason: string): ProtocolFailure =>
-  toProtocolFailure(errorCode.update, updateSubcode.malformedAttributeList, reason)
+const rejectAttributeList = (reason: string): BgpErrorResult =>
+  toBgpErrorResult(bgpErrorCode.update, updateErrorSubcode.malformedAttributeList, reason)
 
 /** Builds the error for a malformed attribute that resets the session (RFC 4271 §6.3, RFC 7606 §7.11). */
-const rejectMalformed = (raw: Raw, reason: string): ProtocolFailure =>
-  toProtocolFailure(
-    errorCode.update,
-    updateSubcode.optionalAttribute,
+const rejectMalformed = (raw: Raw, reason: string): BgpErrorResult =>
+  toBgpErrorResult(
+    bgpErrorCode.update,
+    updateErrorSubcode.optionalAttribute,
     `attribute ${raw.code}: ${reason}`,
     raw.whole.slice(),
   )
 
-const rejectUnrecognized = (raw: Raw): ProtocolFailure =>
-  toProtocolFailure(
-    errorCode.update,
-    updateSubcode.unrecognizedWellKnown,
+const rejectUnrecognized = (raw: Raw): BgpErrorResult =>
+  toBgpErrorResult(
+    bgpErrorCode.update,
+    updateErrorSubcode.unrecognizedWellKnown,
     `well-known attribute ${raw.code} is unknown`,
     raw.whole.slice(),
   )

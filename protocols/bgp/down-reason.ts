@@ -1,15 +1,15 @@
-import { describeNotification, type Notification } from "./notification.ts"
+import { describeNotification, type BgpNotification } from "./notification.ts"
 
 /** The reason why a session went down or failed to come up. */
 export type SessionDownReason =
   | { readonly kind: "connect-failed"; readonly error: string }
   /** The TCP connection ended. `error` is absent if the peer closed it normally, but sent no NOTIFICATION. */
   | { readonly kind: "connection-lost"; readonly error?: string }
-  | { readonly kind: "notification-received"; readonly notification: Notification }
+  | { readonly kind: "notification-received"; readonly notification: BgpNotification }
   /** This speaker detected a protocol error, and sent a NOTIFICATION. */
-  | { readonly kind: "notification-sent"; readonly notification: Notification; readonly reason: string }
+  | { readonly kind: "notification-sent"; readonly notification: BgpNotification; readonly reason: string }
   | { readonly kind: "restarting" }
-  | { readonly kind: "stopped"; readonly notification: Notification }
+  | { readonly kind: "stopped"; readonly notification: BgpNotification }
 
 /** Describes the reason for logs and status. */
 export function describeDownReason(cause: SessionDownReason): string {

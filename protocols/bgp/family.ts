@@ -1,4 +1,4 @@
-import type { Family } from "../ip.ts"
+import type { IpFamily } from "../ip.ts"
 import { afi, safi } from "./iana.ts"
 
 /** An address family and subsequent address family identifier (RFC 4760). */
@@ -8,16 +8,16 @@ export interface AfiSafi {
 }
 
 /** The AFI and SAFI of IPv4 unicast and IPv6 unicast. */
-export const afiSafiByFamily: Readonly<Record<Family, AfiSafi>> = {
+export const afiSafiByFamily: Readonly<Record<IpFamily, AfiSafi>> = {
   ipv4: { afi: afi.ipv4, safi: safi.unicast },
   ipv6: { afi: afi.ipv6, safi: safi.unicast },
 }
 
 /** Returns undefined unless the AFI and SAFI denote IPv4 or IPv6 unicast. */
-export function toFamily(number: AfiSafi): Family | undefined {
+export function afiSafiToFamily(number: AfiSafi): IpFamily | undefined {
   if (number.safi !== safi.unicast) return undefined
   if (number.afi === afi.ipv4) return "ipv4"
   return number.afi === afi.ipv6 ? "ipv6" : undefined
 }
 
-export const bgpFamilies: readonly Family[] = ["ipv4", "ipv6"]
+export const bgpFamilies: readonly IpFamily[] = ["ipv4", "ipv6"]

@@ -1,25 +1,25 @@
-import type { ProtocolError } from "./notification.ts"
-import { checkHeader, headerLength } from "./packet.ts"
+import type { BgpProtocolError } from "./notification.ts"
+import { validateBgpHeader, bgpHeaderLength } from "./packet.ts"
 import { concatBytes } from "./writer.ts"
 
-export interface FramingResult {
+export interface BgpMessageSplitResult {
   /** The complete messages, including their headers. They share memory with the input. */
   readonly messages: readonly Uint8Array[]
   /** The incomplete start of the next message. Pass it to the next call. */
   readonly rest: Uint8Array
   /** The error in a message header, if any. The rest of the stream cannot be parsed after it. */
-  readonly error?: ProtocolError
+  readonly error?: BgpProtocolError
 }
 
 /**
  * Splits a byte stream into messages (RFC 4271 §4.1, §6.1). An invalid header is rejected as soon as its 19 octets have arrived.
  */
-export function takeFrames(rest: Uint8Array, chunk: Uint8Array): FramingResult {
+export function splitBgpMessages(rest: Uint8Array, chunk: Uint8Array): BgpMessageSplitResult {
   const bytes = rest.length === 0 ? chunk : concatBytes([rest, chunk])
   const messages: Uint8Array[] = []
   let at = 0
-  while (bytes.length - at >= headerLength) {
-    const length = checkHeader(bytes.subarray(at, at + headerLength))
+  while (bytes.length - at >= bgpHeaderLength) {
+    const length = validateBgpHeader(bytes.subarray(at, at + bgpHeaderLength))
     if (!length.ok) return { messages, rest: new Uint8Array(0), error: length.error }
     if (bytes.length - at < length.value) break
     messages.push(bytes.subarray(at, at + length.value))
@@ -30,23 +30,23 @@ export function takeFrames(rest: Uint8Array, chunk: Uint8Array): FramingResult {
 }
 
 /** Splits a TCP byte stream into BGP messages, and buffers an incomplete one. It takes linear time even for one-byte chunks. */
-export class FrameReader {
+export class BgpMessageSplitter {
   #waiting = new Uint8Array(0)
   #length = 0
   /** Number of octets needed to complete the next header or message. */
-  #need = headerLength
+  #need = bgpHeaderLength
 
-  push(chunk: Uint8Array): Omit<FramingResult, "rest"> {
+  push(chunk: Uint8Array): Omit<BgpMessageSplitResult, "rest"> {
     const length = this.#length + chunk.length
     if (length < this.#need) {
       this.#keep(chunk, length)
       return { messages: [] }
     }
-    const { rest, ...frames } = takeFrames(this.#waiting.subarray(0, this.#length), chunk)
+    const { rest, ...frames } = splitBgpMessages(this.#waiting.subarray(0, this.#length), chunk)
     this.#waiting = new Uint8Array(rest)
     this.#length = rest.length
-    const header = rest.length < headerLength ? undefined : checkHeader(rest.subarray(0, headerLength))
-    this.#need = header?.ok === true ? header.value : headerLength
+    const header = rest.length < bgpHeaderLength ? undefined : validateBgpHeader(rest.subarray(0, bgpHeaderLength))
+    this.#need = header?.ok === true ? header.value : bgpHeaderLength
     return frames
   }
 

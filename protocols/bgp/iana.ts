@@ -1,7 +1,7 @@
 /** Numbers assigned by IANA: https://www.iana.org/assignments/bgp-parameters and .../capability-codes. */
 
 /** The type codes in the message header (RFC 4271 §4.1, RFC 2918 §3). */
-export const messageType = { open: 1, update: 2, notification: 3, keepalive: 4, routeRefresh: 5 } as const
+export const bgpMessageType = { open: 1, update: 2, notification: 3, keepalive: 4, routeRefresh: 5 } as const
 
 export const afi = { ipv4: 1, ipv6: 2 } as const
 export const safi = { unicast: 1 } as const
@@ -38,17 +38,17 @@ export const capabilityNames: Readonly<Record<number, string>> = {
 }
 
 /** ROUTE-REFRESH message subtypes (RFC 7313 §3.2). */
-export const refreshSubtype = { request: 0, begin: 1, end: 2 } as const
+export const routeRefreshSubtype = { request: 0, begin: 1, end: 2 } as const
 
 /** AS_TRANS, which replaces a 4-octet AS number in a 2-octet field (RFC 6793 §9). */
 export const asTrans = 23456
 
 /** NOTIFICATION error codes. The subcodes follow (RFC 4271 §4.5, RFC 6608, RFC 4486, RFC 8538, RFC 9234, RFC 9384). */
-export const errorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
+export const bgpErrorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
 
-export const headerSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
+export const headerErrorSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const
 /** The subcodes of an OPEN Message Error (RFC 4271 §6.2, RFC 5492 §5). */
-export const openSubcode = {
+export const openErrorSubcode = {
   unsupportedVersion: 1,
   badPeerAs: 2,
   badIdentifier: 3,
@@ -56,14 +56,14 @@ export const openSubcode = {
   unacceptableHoldTime: 6,
   unsupportedCapability: 7,
 } as const
-export const updateSubcode = {
+export const updateErrorSubcode = {
   malformedAttributeList: 1,
   unrecognizedWellKnown: 2,
   optionalAttribute: 9,
   invalidNetworkField: 10,
 } as const
 /** FSM error subcodes: the state in which an unexpected message arrived (RFC 6608). */
-export const fsmSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
+export const fsmErrorSubcode = { openSent: 1, openConfirm: 2, established: 3 } as const
 /** The subcodes of a Cease NOTIFICATION (RFC 4486, RFC 8538, RFC 9384). */
 export const ceaseSubcode = {
   maximumPrefixes: 1,

@@ -1,13 +1,13 @@
-import { type Family, getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
+import { type IpFamily, getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { afiSafiByFamily, toFamily } from "./family.ts"
+import { afiSafiByFamily, afiSafiToFamily } from "./family.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** MP_REACH_NLRI: the routes of one family and their common next hop (RFC 4760 §3). */
 export interface MpReach extends MpNextHop {
-  readonly family: Family
+  readonly family: IpFamily
   readonly nlri: readonly Prefix[]
 }
 
@@ -20,18 +20,18 @@ export interface MpNextHop {
 
 /** MP_UNREACH_NLRI (RFC 4760 §4). Without routes, it is the family's End-of-RIB marker (RFC 4724 §2). */
 export interface MpUnreach {
-  readonly family: Family
+  readonly family: IpFamily
   readonly withdrawn: readonly Prefix[]
 }
 
 /** Encodes the part of MP_REACH_NLRI before the NLRI. */
-export function encodeMpReachHeader(family: Family, { nextHop, linkLocal }: MpNextHop): Uint8Array {
+export function encodeMpReachHeader(family: IpFamily, { nextHop, linkLocal }: MpNextHop): Uint8Array {
   const hops = concatBytes(linkLocal === undefined ? [ipToBytes(nextHop)] : [ipToBytes(nextHop), ipToBytes(linkLocal)])
   const { afi, safi } = afiSafiByFamily[family]
   return concatBytes([encodeUint16(afi), Uint8Array.of(safi, hops.length), hops, Uint8Array.of(0)])
 }
 
-export function encodeMpUnreachHeader(family: Family): Uint8Array {
+export function encodeMpUnreachHeader(family: IpFamily): Uint8Array {
   const { afi, safi } = afiSafiByFamily[family]
   return concatBytes([encodeUint16(afi), Uint8Array.of(safi)])
 }
@@ -43,8 +43,8 @@ export const encodeMpUnreach = ({ family, withdrawn }: MpUnreach): Uint8Array =>
   concatBytes([encodeMpUnreachHeader(family), encodeNlri(withdrawn)])
 
 /** Returns the address family of an MP_REACH_NLRI or MP_UNREACH_NLRI value, or undefined if it is unsupported or truncated. */
-export const decodeMpFamily = (bytes: Uint8Array): Family | undefined =>
-  bytes.length < 3 ? undefined : toFamily({ afi: toDataView(bytes).getUint16(0), safi: bytes[2] ?? 0 })
+export const decodeMpFamily = (bytes: Uint8Array): IpFamily | undefined =>
+  bytes.length < 3 ? undefined : afiSafiToFamily({ afi: toDataView(bytes).getUint16(0), safi: bytes[2] ?? 0 })
 
 export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
   const family = decodeMpFamily(bytes)
@@ -60,7 +60,7 @@ export function decodeMpReach(bytes: Uint8Array): Result<MpReach, string> {
 }
 
 /** Decodes the next hop: 16 octets, 32 with a link-local address, or 4 for IPv4 routes only (RFC 2545 §3, RFC 8950 §3). */
-function decodeNextHop(bytes: Uint8Array, family: Family): MpNextHop | undefined {
+function decodeNextHop(bytes: Uint8Array, family: IpFamily): MpNextHop | undefined {
   if (bytes.length === 4 && family === "ipv6") return undefined
   if (bytes.length !== 4 && bytes.length !== 16 && bytes.length !== 32) return undefined
   const nextHop = ipFromBytes(bytes.subarray(0, Math.min(bytes.length, 16)))

@@ -1,29 +1,29 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Family, Ip } from "../ip.ts"
+import type { IpFamily, Ip } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { toFamily } from "./family.ts"
-import { afi, errorCode, openSubcode } from "./iana.ts"
-import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
+import { afiSafiToFamily } from "./family.ts"
+import { afi, bgpErrorCode, openErrorSubcode } from "./iana.ts"
+import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import {
   getOpenAsn,
   findCapability,
   expectsEndOfRib,
   type CapabilityOffer,
-  type Open,
+  type BgpOpenMessage,
   defaultCapabilityOffer,
   supportsFourOctetAs,
 } from "./open.ts"
 import { encodeUint16 } from "./writer.ts"
 
 /** The session parameters negotiated in the OPEN exchange. */
-export interface NegotiatedParameters {
+export interface NegotiatedBgpParameters {
   /** The AS number from the peer's OPEN. */
   readonly peerASN: number
   /** The smaller of the two proposed hold times. 0 disables the hold timer and KEEPALIVEs. */
   readonly holdSeconds: number
   readonly fourOctet: boolean
   /** The families that both sides advertised. An OPEN without any implies IPv4 (RFC 4760 §8). */
-  readonly families: readonly Family[]
+  readonly families: readonly IpFamily[]
   /** True if IPv4 routes may have an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop: boolean
   /** True if both sides may send messages of up to 65535 octets (RFC 8654). */
@@ -48,7 +48,7 @@ export interface NegotiatedGracefulRestart {
 /** The AS number that a peer must have: a specific one, ours (`internal`), or any other (`external`). */
 export type ExpectedASN = number | "internal" | "external"
 
-export interface LocalParameters {
+export interface LocalOpenParameters {
   readonly myASN: number
   readonly peerASN: ExpectedASN
   readonly holdSeconds: number
@@ -58,20 +58,24 @@ export interface LocalParameters {
 }
 
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
-export function acceptOpen(open: Open, local: LocalParameters): Result<NegotiatedParameters, ProtocolError> {
+export function acceptOpen(
+  open: BgpOpenMessage,
+  local: LocalOpenParameters,
+): Result<NegotiatedBgpParameters, BgpProtocolError> {
   const asn = getOpenAsn(open)
   if (!isExpectedAsn(asn, local))
-    return rejectOpen(openSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
+    return rejectOpen(openErrorSubcode.badPeerAs, `unexpected peer ASN ${asn}, want ${describeExpectedAsn(local)}`)
   if (open.holdSeconds === 1 || open.holdSeconds === 2) {
     return rejectOpen(
-      openSubcode.unacceptableHoldTime,
+      openErrorSubcode.unacceptableHoldTime,
       `the peer's hold time is ${open.holdSeconds} s, but must be 0 or at least 3 s`,
       encodeUint16(open.holdSeconds),
     )
   }
-  if (open.identifier === "0.0.0.0") return rejectOpen(openSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
+  if (open.identifier === "0.0.0.0")
+    return rejectOpen(openErrorSubcode.badIdentifier, "peer's BGP identifier is 0.0.0.0")
   if (local.myASN === asn && open.identifier === local.identifier) {
-    return rejectOpen(openSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
+    return rejectOpen(openErrorSubcode.badIdentifier, `peer has our BGP identifier ${open.identifier}`)
   }
   return ok({
     peerASN: asn,
@@ -84,7 +88,10 @@ export function acceptOpen(open: Open, local: LocalParameters): Result<Negotiate
 }
 
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
-function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<NegotiatedParameters, NegotiatedField> {
+function negotiateCapabilities(
+  open: BgpOpenMessage,
+  offer: CapabilityOffer,
+): Pick<NegotiatedBgpParameters, NegotiatedField> {
   const remote = listFamilies(open)
   const restart = findCapability(open, "graceful-restart")
   const encodings = findCapability(open, "extended-next-hop")?.encodings ?? []
@@ -94,7 +101,7 @@ function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<Negotia
     families: offer.families.filter((family) => remote.has(family)),
     extendedNextHop:
       offer.extendedNextHop === true &&
-      encodings.some((entry) => toFamily(entry) === "ipv4" && entry.nextHopAfi === afi.ipv6),
+      encodings.some((entry) => afiSafiToFamily(entry) === "ipv4" && entry.nextHopAfi === afi.ipv6),
     extendedMessage: offer.extendedMessage === true && findCapability(open, "extended-message") !== undefined,
     routeRefresh: offer.routeRefresh && findCapability(open, "route-refresh") !== undefined ? refreshKind : "no",
     gracefulRestart: gracefulRestart &&
@@ -104,23 +111,23 @@ function negotiateCapabilities(open: Open, offer: CapabilityOffer): Pick<Negotia
 
 type NegotiatedField = "families" | "extendedNextHop" | "extendedMessage" | "routeRefresh" | "gracefulRestart"
 
-function listFamilies({ capabilities }: Open): ReadonlySet<Family> {
+function listFamilies({ capabilities }: BgpOpenMessage): ReadonlySet<IpFamily> {
   const named = capabilities.filter((entry) => entry.kind === "multiprotocol")
   if (named.length === 0) return new Set(["ipv4"])
-  return new Set(named.map(toFamily).filter((family) => family !== undefined))
+  return new Set(named.map(afiSafiToFamily).filter((family) => family !== undefined))
 }
 
-function isExpectedAsn(asn: number, { myASN, peerASN }: LocalParameters): boolean {
+function isExpectedAsn(asn: number, { myASN, peerASN }: LocalOpenParameters): boolean {
   if (peerASN === "internal") return asn === myASN
   if (peerASN === "external") return asn !== myASN
   return asn === peerASN
 }
 
-function describeExpectedAsn({ myASN, peerASN }: LocalParameters): string {
+function describeExpectedAsn({ myASN, peerASN }: LocalOpenParameters): string {
   if (peerASN === "internal") return `${myASN} (the local ASN)`
   if (peerASN === "external") return "any ASN except the local one"
   return String(peerASN)
 }
 
-const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): ProtocolFailure =>
-  toProtocolFailure(errorCode.open, subcode, reason, data)
+const rejectOpen = (subcode: number, reason: string, data?: Uint8Array): BgpErrorResult =>
+  toBgpErrorResult(bgpErrorCode.open, subcode, reason, data)

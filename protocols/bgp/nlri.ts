@@ -1,8 +1,8 @@
-import { type Family, type Ip, ipFromBytes } from "../ip.ts"
+import { type IpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { getAddressBits, type Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { errorCode, updateSubcode } from "./iana.ts"
-import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
+import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
+import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
 export const getNlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
@@ -97,7 +97,7 @@ export function parseCanonicalIpv4Prefix(text: string): Prefix | undefined {
 const none = -1
 
 /** Decodes a sequence of prefixes, and clears their host bits (RFC 4271 §4.3). */
-export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly Prefix[], ProtocolError> {
+export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly Prefix[], BgpProtocolError> {
   const prefixes: Prefix[] = []
   const bits = getAddressBits(family)
   let at = 0
@@ -113,7 +113,7 @@ export function decodeNlri(bytes: Uint8Array, family: Family): Result<readonly P
   return ok(prefixes)
 }
 
-function readPrefix(bytes: Uint8Array, at: number, length: number, family: Family): Prefix {
+function readPrefix(bytes: Uint8Array, at: number, length: number, family: IpFamily): Prefix {
   const octets = Uint8Array.from({ length: getAddressBits(family) / 8 }, (_, index) => {
     const bits = Math.min(8, Math.max(0, length - index * 8))
     return (bytes[at + index] ?? 0) & (0xff00 >> bits)
@@ -124,5 +124,5 @@ function readPrefix(bytes: Uint8Array, at: number, length: number, family: Famil
   return { address, length, family, text: `${address}/${length}` }
 }
 
-const rejectNlri = (reason: string): ProtocolFailure =>
-  toProtocolFailure(errorCode.update, updateSubcode.invalidNetworkField, reason)
+const rejectNlri = (reason: string): BgpErrorResult =>
+  toBgpErrorResult(bgpErrorCode.update, updateErrorSubcode.invalidNetworkField, reason)

@@ -1,13 +1,13 @@
-import { type Family, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
+import { type IpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
 import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiByFamily, bgpFamilies } from "./family.ts"
-import { afi, asTrans, errorCode, headerSubcode, openSubcode } from "./iana.ts"
-import { type ProtocolError, type ProtocolFailure, toProtocolFailure } from "./notification.ts"
+import { afi, asTrans, bgpErrorCode, headerErrorSubcode, openErrorSubcode } from "./iana.ts"
+import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /** An OPEN message (RFC 4271 §4.2). */
-export interface Open {
+export interface BgpOpenMessage {
   readonly kind: "open"
   readonly version: number
   /** The 2-octet My Autonomous System field, which is AS_TRANS for a larger number. `getOpenAsn` returns the real one. */
@@ -19,7 +19,7 @@ export interface Open {
 
 /** The capabilities to advertise, in addition to 4-octet AS numbers. */
 export interface CapabilityOffer {
-  readonly families: readonly Family[]
+  readonly families: readonly IpFamily[]
   /** Offers IPv4 routes with an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop?: boolean
   /** Offers route refresh, both plain (RFC 2918) and enhanced (RFC 7313). */
@@ -43,7 +43,12 @@ export interface OfferedGracefulRestart {
 /** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
 export const defaultCapabilityOffer: CapabilityOffer = { families: bgpFamilies }
 
-export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offer = defaultCapabilityOffer): Open {
+export function buildOpenMessage(
+  asn: number,
+  holdSeconds: number,
+  identifier: Ip,
+  offer = defaultCapabilityOffer,
+): BgpOpenMessage {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
   const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiByFamily[family] }))
   if (extendedNextHop) {
@@ -61,26 +66,26 @@ export function buildOpen(asn: number, holdSeconds: number, identifier: Ip, offe
 }
 
 /** Returns the sender's AS number, preferring the 4-octet capability (RFC 6793 §4.1). */
-export const getOpenAsn = (open: Open): number => findFourOctetAs(open) ?? open.myAs
+export const getOpenAsn = (open: BgpOpenMessage): number => findFourOctetAs(open) ?? open.myAs
 
 /** Returns true if the OPEN has the capability for 4-octet AS numbers (RFC 6793). */
-export const supportsFourOctetAs = (open: Open): boolean => findFourOctetAs(open) !== undefined
+export const supportsFourOctetAs = (open: BgpOpenMessage): boolean => findFourOctetAs(open) !== undefined
 
-const findFourOctetAs = (open: Open): number | undefined => findCapability(open, "four-octet-as")?.asn
+const findFourOctetAs = (open: BgpOpenMessage): number | undefined => findCapability(open, "four-octet-as")?.asn
 
 export function findCapability<K extends Capability["kind"]>(
-  { capabilities }: Open,
+  { capabilities }: BgpOpenMessage,
   kind: K,
 ): Extract<Capability, { kind: K }> | undefined {
   return capabilities.find((capability): capability is Extract<Capability, { kind: K }> => capability.kind === kind)
 }
 
 /** Returns true if the peer advertises multiprotocol or graceful restart, and so understands End-of-RIB (RFC 4724 §2). */
-export const expectsEndOfRib = ({ capabilities }: Open): boolean =>
+export const expectsEndOfRib = ({ capabilities }: BgpOpenMessage): boolean =>
   capabilities.some(({ kind }) => kind === "multiprotocol" || kind === "graceful-restart")
 
 /** Encodes an OPEN without the message header. All capabilities go into one optional parameter. */
-export function encodeOpenBody(open: Open): Uint8Array {
+export function encodeOpenBody(open: BgpOpenMessage): Uint8Array {
   const capabilities = concatBytes(open.capabilities.map(encodeCapability))
   const parameters =
     capabilities.length === 0
@@ -99,14 +104,14 @@ export function encodeOpenBody(open: Open): Uint8Array {
 const capabilitiesParameter = 2
 
 /** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
-export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
+export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProtocolError> {
   if (body.length < 10) return rejectLength(body.length + 19)
   const view = toDataView(body)
   const version = view.getUint8(0)
   if (version !== 4) {
-    return toProtocolFailure(
-      errorCode.open,
-      openSubcode.unsupportedVersion,
+    return toBgpErrorResult(
+      bgpErrorCode.open,
+      openErrorSubcode.unsupportedVersion,
       `BGP version ${version}, want 4`,
       encodeUint16(4),
     )
@@ -125,16 +130,16 @@ export function decodeOpenBody(body: Uint8Array): Result<Open, ProtocolError> {
   })
 }
 
-const rejectLength = (length: number): ProtocolFailure =>
-  toProtocolFailure(
-    errorCode.header,
-    headerSubcode.badLength,
+const rejectLength = (length: number): BgpErrorResult =>
+  toBgpErrorResult(
+    bgpErrorCode.header,
+    headerErrorSubcode.badLength,
     `OPEN has the invalid length ${length}`,
     encodeUint16(length),
   )
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
-function decodeParameters(body: Uint8Array): Result<readonly Capability[], ProtocolError> {
+function decodeParameters(body: Uint8Array): Result<readonly Capability[], BgpProtocolError> {
   const isExtended = body[9] === 255 && body[10] === 255 && body.length >= 13
   const start = isExtended ? 13 : 10
   const declared = isExtended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
@@ -153,7 +158,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
     if (value.length < length) return rejectParameter(`optional parameter ${type} of the OPEN message is truncated`)
     if (type !== capabilitiesParameter) {
       const reason = `unknown optional parameter ${type}`
-      return toProtocolFailure(errorCode.open, openSubcode.unsupportedParameter, reason)
+      return toBgpErrorResult(bgpErrorCode.open, openErrorSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
     if (problem !== undefined) return rejectParameter(problem)
@@ -163,7 +168,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], Proto
 }
 
 /** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
-const rejectParameter = (reason: string): ProtocolFailure => toProtocolFailure(errorCode.open, 0, reason)
+const rejectParameter = (reason: string): BgpErrorResult => toBgpErrorResult(bgpErrorCode.open, 0, reason)
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
   let at = 0

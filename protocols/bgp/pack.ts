@@ -1,48 +1,48 @@
-import type { Family } from "../ip.ts"
+import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import {
-  type AttributeContext,
+  type AttributeEncodingOptions,
   encodeAttributes,
-  OPTIONAL,
+  OPTIONAL_ATTRIBUTE_FLAG,
   type PathAttributes,
-  withAttributeHeader,
+  prependAttributeHeader,
 } from "./attributes.ts"
-import { messageType } from "./iana.ts"
+import { bgpMessageType } from "./iana.ts"
 import { type MpNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
 import { encodeNlri, getNlriLength, writeNlri } from "./nlri.ts"
-import { headerLength, maxMessageLength, writeHeader } from "./packet.ts"
+import { bgpHeaderLength, maxBgpMessageLength, writeBgpHeader } from "./packet.ts"
 import { concatBytes, toDataView } from "./writer.ts"
 
 /** Prefixes of one family that share their attributes. */
-export interface AttributeGroup {
+export interface PrefixesWithAttributes {
   /** The path attributes of the prefixes. They contain no NEXT_HOP if `mp` is set. */
   readonly attributes: PathAttributes
   /** The next hop for MP_REACH_NLRI (RFC 4760). If absent, the prefixes go into the UPDATE's NLRI field. */
-  readonly mp?: MpNextHop & { readonly family: Family }
+  readonly mp?: MpNextHop & { readonly family: IpFamily }
   readonly prefixes: readonly Prefix[]
 }
 
 /** An encoded UPDATE and the prefixes in it. */
-export interface PackedUpdate {
+export interface EncodedBgpUpdate {
   readonly bytes: Uint8Array
   readonly prefixes: readonly Prefix[]
 }
 
 /** Lazily packs prefixes into as few UPDATEs as possible. `limit` is the maximum message size in octets. */
 export function* packUpdates(
-  groups: Iterable<AttributeGroup>,
-  context: AttributeContext,
-  limit = maxMessageLength,
-): Generator<PackedUpdate> {
+  groups: Iterable<PrefixesWithAttributes>,
+  context: AttributeEncodingOptions,
+  limit = maxBgpMessageLength,
+): Generator<EncodedBgpUpdate> {
   for (const { attributes, mp, prefixes: all } of groups) {
     const common = encodeAttributes(attributes, context)
     if (mp === undefined) {
-      const start = headerLength + 2 + 2 + common.length
+      const start = bgpHeaderLength + 2 + 2 + common.length
       for (const { prefixes, size } of splitIntoChunks(all, limit - start)) {
         const bytes = new Uint8Array(start + size)
-        writeHeader(bytes, messageType.update)
-        toDataView(bytes).setUint16(headerLength + 2, common.length)
-        bytes.set(common, headerLength + 4)
+        writeBgpHeader(bytes, bgpMessageType.update)
+        toDataView(bytes).setUint16(bgpHeaderLength + 2, common.length)
+        bytes.set(common, bgpHeaderLength + 4)
         let at = start
         for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
         yield { bytes, prefixes }
@@ -50,29 +50,40 @@ export function* packUpdates(
       continue
     }
     const head = encodeMpReachHeader(mp.family, mp)
-    const availableOctets = limit - headerLength - 4 - common.length - attributeHeader - head.length
+    const availableOctets = limit - bgpHeaderLength - 4 - common.length - attributeHeader - head.length
     for (const { prefixes } of splitIntoChunks(all, availableOctets)) {
-      const reach = withAttributeHeader(OPTIONAL, mpReachCode, concatBytes([head, encodeNlri(prefixes)]))
+      const reach = prependAttributeHeader(
+        OPTIONAL_ATTRIBUTE_FLAG,
+        mpReachCode,
+        concatBytes([head, encodeNlri(prefixes)]),
+      )
       yield { bytes: buildAttributesOnlyUpdate([reach, common]), prefixes }
     }
   }
 }
 
 /** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
-export function* packWithdrawals(withdrawn: readonly Prefix[], limit = maxMessageLength): Generator<PackedUpdate> {
+export function* packWithdrawals(
+  withdrawn: readonly Prefix[],
+  limit = maxBgpMessageLength,
+): Generator<EncodedBgpUpdate> {
   const ipv4 = withdrawn.filter(({ family }) => family === "ipv4")
-  for (const { prefixes, size } of splitIntoChunks(ipv4, limit - headerLength - 4)) {
-    const bytes = new Uint8Array(headerLength + 4 + size)
-    writeHeader(bytes, messageType.update)
-    toDataView(bytes).setUint16(headerLength, size)
-    let at = headerLength + 2
+  for (const { prefixes, size } of splitIntoChunks(ipv4, limit - bgpHeaderLength - 4)) {
+    const bytes = new Uint8Array(bgpHeaderLength + 4 + size)
+    writeBgpHeader(bytes, bgpMessageType.update)
+    toDataView(bytes).setUint16(bgpHeaderLength, size)
+    let at = bgpHeaderLength + 2
     for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
     yield { bytes, prefixes }
   }
   const ipv6 = withdrawn.filter(({ family }) => family === "ipv6")
   const head = encodeMpUnreachHeader("ipv6")
-  for (const { prefixes } of splitIntoChunks(ipv6, limit - headerLength - 4 - attributeHeader - head.length)) {
-    const unreach = withAttributeHeader(OPTIONAL, mpUnreachCode, concatBytes([head, encodeNlri(prefixes)]))
+  for (const { prefixes } of splitIntoChunks(ipv6, limit - bgpHeaderLength - 4 - attributeHeader - head.length)) {
+    const unreach = prependAttributeHeader(
+      OPTIONAL_ATTRIBUTE_FLAG,
+      mpUnreachCode,
+      concatBytes([head, encodeNlri(prefixes)]),
+    )
     yield { bytes: buildAttributesOnlyUpdate([unreach]), prefixes }
   }
 }
@@ -88,16 +99,16 @@ const attributeHeader = 4
  */
 function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concatBytes(attributes)
-  const bytes = new Uint8Array(headerLength + 4 + all.length)
-  writeHeader(bytes, messageType.update)
-  toDataView(bytes).setUint16(headerLength + 2, all.length)
-  bytes.set(all, headerLength + 4)
+  const bytes = new Uint8Array(bgpHeaderLength + 4 + all.length)
+  writeBgpHeader(bytes, bgpMessageType.update)
+  toDataView(bytes).setUint16(bgpHeaderLength + 2, all.length)
+  bytes.set(all, bgpHeaderLength + 4)
   return bytes
 }
 
 /** Returns the maximum size of attributes that leaves space for one prefix of any family with two next hops. */
-export const getMaxAttributesLength = (limit = maxMessageLength): number =>
-  limit - headerLength - 4 - attributeHeader - 37 - 17
+export const getMaxAttributesLength = (limit = maxBgpMessageLength): number =>
+  limit - bgpHeaderLength - 4 - attributeHeader - 37 - 17
 
 function* splitIntoChunks(
   prefixes: readonly Prefix[],

@@ -1,9 +1,9 @@
 import { ok, type Result } from "../../common/result.ts"
-import { type AttributeContext } from "./attributes.ts"
-import { errorCode, headerSubcode, messageType } from "./iana.ts"
-import { type ProtocolError, type ProtocolFailure, toProtocolFailure, type Notification } from "./notification.ts"
-import { decodeOpenBody, encodeOpenBody, type Open } from "./open.ts"
-import { decodeUpdateBody, encodeUpdateBody, type ReceivedUpdate, type Update } from "./update.ts"
+import { type AttributeEncodingOptions } from "./attributes.ts"
+import { bgpErrorCode, headerErrorSubcode, bgpMessageType } from "./iana.ts"
+import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult, type BgpNotification } from "./notification.ts"
+import { decodeOpenBody, encodeOpenBody, type BgpOpenMessage } from "./open.ts"
+import { decodeUpdateBody, encodeUpdateBody, type ReceivedBgpUpdate, type BgpUpdateMessage } from "./update.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /*
@@ -26,51 +26,51 @@ export interface RouteRefresh {
 }
 
 /** An outgoing BGP message. */
-export type Message = Open | Update | Notification | Keepalive | RouteRefresh
+export type OutgoingBgpMessage = BgpOpenMessage | BgpUpdateMessage | BgpNotification | Keepalive | RouteRefresh
 /** An incoming BGP message. An UPDATE can carry recoverable errors. */
-export type ReceivedMessage = Open | ReceivedUpdate | Notification | Keepalive | RouteRefresh
+export type ReceivedBgpMessage = BgpOpenMessage | ReceivedBgpUpdate | BgpNotification | Keepalive | RouteRefresh
 
 /** The length of the message header in octets (RFC 4271 §4.1). */
-export const headerLength = 19
+export const bgpHeaderLength = 19
 /** The maximum message length in octets (RFC 4271 §4.1). */
-export const maxMessageLength = 4096
+export const maxBgpMessageLength = 4096
 /** The maximum length with extended messages (RFC 8654 §3). It does not apply to OPEN and KEEPALIVE. */
 export const maxExtendedMessageLength = 65_535
 
 /** Encodes a message with its header (RFC 4271 §4). */
-export function encode(message: Message, context: AttributeContext): Uint8Array {
+export function encode(message: OutgoingBgpMessage, context: AttributeEncodingOptions): Uint8Array {
   switch (message.kind) {
     case "open":
-      return withHeader(messageType.open, encodeOpenBody(message))
+      return withHeader(bgpMessageType.open, encodeOpenBody(message))
     case "update":
-      return withHeader(messageType.update, encodeUpdateBody(message, context))
+      return withHeader(bgpMessageType.update, encodeUpdateBody(message, context))
     case "notification":
       return withHeader(
-        messageType.notification,
+        bgpMessageType.notification,
         concatBytes([
           Uint8Array.of(message.code, message.subcode),
-          message.data.subarray(0, maxMessageLength - headerLength - 2),
+          message.data.subarray(0, maxBgpMessageLength - bgpHeaderLength - 2),
         ]),
       )
     case "keepalive":
-      return withHeader(messageType.keepalive, new Uint8Array(0))
+      return withHeader(bgpMessageType.keepalive, new Uint8Array(0))
     case "route-refresh":
       return withHeader(
-        messageType.routeRefresh,
+        bgpMessageType.routeRefresh,
         concatBytes([encodeUint16(message.afi), Uint8Array.of(message.subtype, message.safi)]),
       )
   }
 }
 
 function withHeader(type: number, body: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(headerLength + body.length)
-  writeHeader(bytes, type)
-  bytes.set(body, headerLength)
+  const bytes = new Uint8Array(bgpHeaderLength + body.length)
+  writeBgpHeader(bytes, type)
+  bytes.set(body, bgpHeaderLength)
   return bytes
 }
 
 /** Writes the header of a message whose length is that of the buffer. */
-export function writeHeader(message: Uint8Array, type: number): void {
+export function writeBgpHeader(message: Uint8Array, type: number): void {
   message.fill(0xff, 0, 16)
   const view = toDataView(message)
   view.setUint16(16, message.length)
@@ -78,27 +78,30 @@ export function writeHeader(message: Uint8Array, type: number): void {
 }
 
 /** Decodes one complete message (RFC 4271 §4). The error is the NOTIFICATION to send. Never throws. */
-export function decode(bytes: Uint8Array, context: AttributeContext): Result<ReceivedMessage, ProtocolError> {
-  const header = checkHeader(bytes)
+export function decode(
+  bytes: Uint8Array,
+  context: AttributeEncodingOptions,
+): Result<ReceivedBgpMessage, BgpProtocolError> {
+  const header = validateBgpHeader(bytes)
   if (!header.ok) return header
   if (header.value !== bytes.length) return rejectLength(bytes.length)
-  const body = bytes.subarray(headerLength)
+  const body = bytes.subarray(bgpHeaderLength)
   const type = toDataView(bytes).getUint8(18)
   switch (type) {
-    case messageType.open:
+    case bgpMessageType.open:
       return decodeOpenBody(body)
-    case messageType.update:
+    case bgpMessageType.update:
       return body.length < 4 ? rejectLength(bytes.length) : decodeUpdateBody(body, context)
-    case messageType.notification:
+    case bgpMessageType.notification:
       if (body.length < 2) return rejectLength(bytes.length)
       return ok({ kind: "notification", code: body[0] ?? 0, subcode: body[1] ?? 0, data: body.slice(2) })
-    case messageType.keepalive:
+    case bgpMessageType.keepalive:
       return body.length === 0 ? ok({ kind: "keepalive" }) : rejectLength(bytes.length)
-    case messageType.routeRefresh:
+    case bgpMessageType.routeRefresh:
       // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
       if (body.length !== 4)
-        return toProtocolFailure(
-          errorCode.routeRefresh,
+        return toBgpErrorResult(
+          bgpErrorCode.routeRefresh,
           1,
           `ROUTE-REFRESH has the invalid length ${bytes.length}`,
           bytes.slice(),
@@ -110,9 +113,9 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
         safi: body[3] ?? 0,
       })
     default:
-      return toProtocolFailure(
-        errorCode.header,
-        headerSubcode.badType,
+      return toBgpErrorResult(
+        bgpErrorCode.header,
+        headerErrorSubcode.badType,
         `unknown message type ${type}`,
         Uint8Array.of(type),
       )
@@ -123,18 +126,23 @@ export function decode(bytes: Uint8Array, context: AttributeContext): Result<Rec
  * Validates a header and returns the message length (RFC 4271 §6.1). Always accepts extended lengths, because we
  * advertise them (RFC 8654 §4).
  */
-export function checkHeader(bytes: Uint8Array): Result<number, ProtocolError> {
-  if (bytes.length < headerLength) return rejectLength(bytes.length)
+export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocolError> {
+  if (bytes.length < bgpHeaderLength) return rejectLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
-      return toProtocolFailure(errorCode.header, headerSubcode.notSynchronized, "marker is not all ones")
+      return toBgpErrorResult(bgpErrorCode.header, headerErrorSubcode.notSynchronized, "marker is not all ones")
   }
   const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]
   const limit =
-    type === messageType.open || type === messageType.keepalive ? maxMessageLength : maxExtendedMessageLength
-  return length < headerLength || length > limit ? rejectLength(length) : ok(length)
+    type === bgpMessageType.open || type === bgpMessageType.keepalive ? maxBgpMessageLength : maxExtendedMessageLength
+  return length < bgpHeaderLength || length > limit ? rejectLength(length) : ok(length)
 }
 
-const rejectLength = (length: number): ProtocolFailure =>
-  toProtocolFailure(errorCode.header, headerSubcode.badLength, `invalid message length ${length}`, encodeUint16(length))
+const rejectLength = (length: number): BgpErrorResult =>
+  toBgpErrorResult(
+    bgpErrorCode.header,
+    headerErrorSubcode.badLength,
+    `invalid message length ${length}`,
+    encodeUint16(length),
+  )

@@ -1,13 +1,13 @@
-import { type Family, getIpFamily, type Ip } from "../ip.ts"
+import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import type { AsPath } from "./as-path.ts"
-import type { Origin, PathAttributes } from "./attributes.ts"
+import type { BgpOrigin, PathAttributes } from "./attributes.ts"
 import { isInPrefixRange, type PrefixRange } from "./import-filter.ts"
 import { isMartianNextHop, isMartianPrefix } from "./martians.ts"
-import type { ReceivedUpdate } from "./update.ts"
+import type { ReceivedBgpUpdate } from "./update.ts"
 
 /** The filter and limit for routes received from a peer. */
-export interface ImportPolicy {
+export interface RouteImportPolicy {
   /** The import filter. A received prefix must match one of these ranges. */
   readonly accept: readonly PrefixRange[]
   /** Maximum number of routes across all families. */
@@ -21,7 +21,7 @@ export interface ReceivedRoute {
   /** The link-local next hop, if the peer sent one (RFC 2545 §3). */
   readonly linkLocal?: Ip
   readonly asPath: AsPath
-  readonly origin: Origin
+  readonly origin: BgpOrigin
   /** The route's MULTI_EXIT_DISC. A missing one counts as 0 (RFC 4271 §9.1.2.2 c). */
   readonly med: number
   /** The route's LOCAL_PREF. It is always 100 for an external peer, whose value is ignored (RFC 4271 §5.1.5). */
@@ -29,41 +29,49 @@ export interface ReceivedRoute {
 }
 
 /** The reasons for rejecting a route, in the order of the checks. */
-export const importRejections = ["malformed", "filtered", "martian", "family", "loop", "next-hop", "maximum"] as const
+export const routeRejectionReasons = [
+  "malformed",
+  "filtered",
+  "martian",
+  "family",
+  "loop",
+  "next-hop",
+  "maximum",
+] as const
 /** The reason why a received route was not imported. */
-export type ImportRejection = (typeof importRejections)[number]
+export type RouteRejectionReason = (typeof routeRejectionReasons)[number]
 
 /** The number of rejected routes, by reason. */
-export type RejectionCounts = Record<ImportRejection, number>
+export type RejectedRouteCounts = Record<RouteRejectionReason, number>
 
 /** The Adj-RIB-In of a session after import policy (RFC 4271 §3.2). Mutated in place. */
 export interface RibIn {
   readonly routes: Map<string, ReceivedRoute>
   /** The number of rejected routes by reason. The counts may include earlier sessions with the same peer. */
-  readonly rejected: RejectionCounts
+  readonly rejected: RejectedRouteCounts
   /** True if routes were dropped at the prefix limit, so that the table may be incomplete. */
   isOverLimit: boolean
 }
 
 /** The session parameters against which received routes are checked. */
-export interface ImportContext {
+export interface RouteImportContext {
   readonly myASN: number
   readonly peerASN: number
   /** Our address on the connection. */
   readonly local: Ip
-  readonly families: readonly Family[]
+  readonly families: readonly IpFamily[]
   readonly extendedNextHop: boolean
 }
 
-export interface ImportResult {
+export interface RouteImportResult {
   /** True if routes were added, replaced or removed. */
   readonly hasChanged: boolean
   /** The IP family of a route that exceeded the prefix limit. Absent if no route did. */
-  readonly exceeded?: Family
+  readonly exceeded?: IpFamily
 }
 
 /** Creates counters that are all zero. */
-export const emptyRejectionCounts = (): RejectionCounts => ({
+export const createRejectedRouteCounts = (): RejectedRouteCounts => ({
   malformed: 0,
   filtered: 0,
   martian: 0,
@@ -74,7 +82,7 @@ export const emptyRejectionCounts = (): RejectionCounts => ({
 })
 
 /** Creates an empty Adj-RIB-In. Pass `rejected` to continue the counts of an earlier session. */
-export const emptyRibIn = (rejected: RejectionCounts = emptyRejectionCounts()): RibIn => ({
+export const createRibIn = (rejected: RejectedRouteCounts = createRejectedRouteCounts()): RibIn => ({
   routes: new Map(),
   rejected,
   isOverLimit: false,
@@ -86,16 +94,16 @@ const defaultLocalPref = 100
  * Applies an UPDATE to the Adj-RIB-In. A rejected route also withdraws the earlier route to its prefix, as does
  * treat-as-withdraw (RFC 7606 §2).
  */
-export function importUpdate(
+export function applyUpdateToRibIn(
   rib: RibIn,
-  update: ReceivedUpdate,
-  policy: ImportPolicy,
-  context: ImportContext,
-): ImportResult {
+  update: ReceivedBgpUpdate,
+  policy: RouteImportPolicy,
+  context: RouteImportContext,
+): RouteImportResult {
   const { attributes, errors } = update
   const { mpReach, mpUnreach } = attributes
   let hasChanged = false
-  let exceeded: Family | undefined
+  let exceeded: IpFamily | undefined
   const removeRoute = ({ text }: Prefix): void => {
     if (rib.routes.delete(text)) hasChanged = true
   }
@@ -132,9 +140,9 @@ function checkRoute(
   prefix: Prefix,
   { nextHop: globalNextHop, linkLocal }: Hop,
   { asPath = [], origin = "incomplete", multiExitDisc = 0, localPref }: PathAttributes,
-  { accept }: ImportPolicy,
-  { myASN, peerASN, local, families, extendedNextHop }: ImportContext,
-): ReceivedRoute | ImportRejection {
+  { accept }: RouteImportPolicy,
+  { myASN, peerASN, local, families, extendedNextHop }: RouteImportContext,
+): ReceivedRoute | RouteRejectionReason {
   // A peer without a global IPv6 address sends `::` as the global next hop. Use its link-local next hop instead.
   const nextHop = globalNextHop === "::" ? linkLocal : globalNextHop
   if (!accept.some((range) => isInPrefixRange(range, prefix))) return "filtered"

@@ -1,15 +1,15 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Family, getIpFamily } from "../ip.ts"
+import { type IpFamily, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
-import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
+import { type AttributeEncodingOptions, encodeAttributes, type PathAttributes } from "./attributes.ts"
 import { type Communities, parseCommunities } from "./communities.ts"
 import type { MpNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
 import { diffRouteGroups } from "./rib-change.ts"
-import { getMaxAttributesLength, packUpdates, packWithdrawals, type AttributeGroup } from "./pack.ts"
+import { getMaxAttributesLength, packUpdates, packWithdrawals, type PrefixesWithAttributes } from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
-export interface RibOutGroup extends OutAttributes {
+export interface OutgoingRouteGroup extends OutAttributes {
   readonly prefixes: readonly string[]
 }
 
@@ -25,10 +25,10 @@ interface OutAttributes {
 export type SentRoutes = ReadonlyMap<string, string>
 
 /** The session parameters that affect outgoing routes. */
-export interface RibOutContext extends AttributeContext {
+export interface RibOutContext extends AttributeEncodingOptions {
   readonly myASN: number
   readonly peerASN: number
-  readonly nextHops: Readonly<Record<Family, NextHop>>
+  readonly nextHops: Readonly<Record<IpFamily, NextHop>>
   /** Maximum message size in octets. */
   readonly limit: number
 }
@@ -42,31 +42,31 @@ export type NextHop =
   | { readonly kind: "unreachable"; readonly reasons: string }
   | { readonly kind: "unwanted" }
 
-export interface RibDiff {
+export interface RibOutDiff {
   /** New or changed routes, by attribute set. */
   readonly announce: readonly KeyedGroup[]
   readonly withdraw: readonly Prefix[]
   /** The routes that cannot be advertised to this peer. Those that were sent earlier are also in `withdraw`. */
-  readonly refused: readonly RefusedRoute[]
+  readonly refused: readonly UnadvertisableRoute[]
   /** Number of desired prefixes, including refused ones. */
   readonly wanted: number
   /**
    * A snapshot of the desired routes, with which the next comparison can be incremental. Absent if a prefix cannot be
    * advertised or is in several groups.
    */
-  readonly baseline?: RibBaseline
+  readonly baseline?: RibOutSnapshot
 }
 
 /**
  * A snapshot of the desired route groups, against which later changes are compared. Every prefix in it can be advertised and is
  * in exactly one group.
  */
-export interface RibBaseline {
-  readonly groups: readonly RibOutGroup[]
+export interface RibOutSnapshot {
+  readonly groups: readonly OutgoingRouteGroup[]
   readonly wanted: number
 }
 
-interface KeyedGroup extends AttributeGroup {
+interface KeyedGroup extends PrefixesWithAttributes {
   readonly key: string
 }
 
@@ -75,7 +75,7 @@ interface Group extends KeyedGroup {
 }
 
 /** A prefix that cannot be advertised to a peer, with the reason. */
-export interface RefusedRoute {
+export interface UnadvertisableRoute {
   readonly prefix: string
   readonly reasons: string
 }
@@ -93,21 +93,21 @@ export interface RibOutUpdate {
  * `baseline` snapshot, only the changes since that snapshot are examined.
  */
 export function diffRibOut(
-  groups: readonly RibOutGroup[],
+  groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
   context: RibOutContext,
-  baseline?: RibBaseline,
-): RibDiff {
+  baseline?: RibOutSnapshot,
+): RibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
   return quick ?? diffAllRoutes(groups, sent, context)
 }
 
 function diffFromBaseline(
-  { groups: before, wanted }: RibBaseline,
-  groups: readonly RibOutGroup[],
+  { groups: before, wanted }: RibOutSnapshot,
+  groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
   context: RibOutContext,
-): RibDiff | undefined {
+): RibOutDiff | undefined {
   // If more than half of the routes are withdrawn, a full comparison is cheaper than this incremental one.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
@@ -130,9 +130,9 @@ function diffFromBaseline(
   return omitUndefined({ ...part, wanted: total, baseline: part.baseline && { groups, wanted: total } })
 }
 
-function diffAllRoutes(groups: readonly RibOutGroup[], sent: SentRoutes, context: RibOutContext): RibDiff {
+function diffAllRoutes(groups: readonly OutgoingRouteGroup[], sent: SentRoutes, context: RibOutContext): RibOutDiff {
   const wanted = indexWantedRoutes(groups)
-  const byKeyed = new Map<Keyed, Map<Family, Group | Omission>>()
+  const byKeyed = new Map<Keyed, Map<IpFamily, Group | Omission>>()
   /** Prefixes that are not advertised. */
   const omitted = new Map<string, Omission>()
   let kept = 0
@@ -172,7 +172,7 @@ interface Omission {
 }
 
 function getOrCreateGroup(
-  groups: Map<Keyed, Map<Family, Group | Omission>>,
+  groups: Map<Keyed, Map<IpFamily, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
   context: RibOutContext,
@@ -198,7 +198,7 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
  * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays
  * reachable when an aggregate route replaces its own route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
-export function* buildUpdates(diff: RibDiff, context: RibOutContext): Generator<RibOutUpdate> {
+export function* buildBgpUpdates(diff: RibOutDiff, context: RibOutContext): Generator<RibOutUpdate> {
   for (const group of diff.announce) {
     for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
   }
@@ -217,10 +217,10 @@ interface Wanted {
   forEach(use: (prefix: string, keyed: Keyed) => void): void
 }
 
-function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
+function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
   const [group, ...others] = groups
   if (group !== undefined && others.length === 0 && isAscending(group.prefixes)) return indexSingleGroup(group)
-  const byPrefix = keyByPrefix(groups)
+  const byPrefix = indexAttributesByPrefix(groups)
   return {
     size: byPrefix.size,
     has: (prefix) => byPrefix.has(prefix),
@@ -229,7 +229,7 @@ function indexWantedRoutes(groups: readonly RibOutGroup[]): Wanted {
 }
 
 /** A fast path of `indexWantedRoutes` for a single group with sorted prefixes. It avoids building a map of all prefixes. */
-function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
+function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
   return {
@@ -242,14 +242,14 @@ function indexSingleGroup({ prefixes, ...attributes }: RibOutGroup): Wanted {
 const isAscending = (prefixes: readonly string[]): boolean =>
   prefixes.every((prefix, i) => i === 0 || (prefixes[i - 1] ?? "") < prefix)
 
-const countPrefixes = (groups: readonly RibOutGroup[]): number =>
+const countPrefixes = (groups: readonly OutgoingRouteGroup[]): number =>
   groups.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
 
 /**
  * Maps each prefix to its path attributes. A prefix that is in several groups gets the communities of all of them, and the
  * other attributes of the first group.
  */
-export function keyByPrefix(groups: readonly RibOutGroup[]): ReadonlyMap<string, Keyed> {
+export function indexAttributesByPrefix(groups: readonly OutgoingRouteGroup[]): ReadonlyMap<string, Keyed> {
   const byPrefix = new Map<string, Keyed>()
   const byKey = new Map<string, Keyed>()
   for (const { prefixes, ...attributes } of groups) {
@@ -279,7 +279,7 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
 }
 
 /** Creates an empty route group with these path attributes, or returns the reason why such routes cannot be advertised. */
-function createGroup(route: Keyed, family: Family, context: RibOutContext): Group | Omission {
+function createGroup(route: Keyed, family: IpFamily, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reasons: hop.reasons }

@@ -1,19 +1,19 @@
-import { keyByPrefix, type RibOutGroup, type SentRoutes } from "./rib-out.ts"
+import { indexAttributesByPrefix, type OutgoingRouteGroup, type SentRoutes } from "./rib-out.ts"
 
 /** Routes with the same attributes, split into those sent to a peer and those pending. */
-export interface RibGroup extends Omit<RibOutGroup, "prefixes"> {
+export interface SentAndPendingRouteGroup extends Omit<OutgoingRouteGroup, "prefixes"> {
   readonly sent: readonly string[]
   readonly waiting: readonly string[]
 }
 
 /** Groups a peer's routes for display, without the prefixes for which `isSkipped` returns true. */
-export function buildRibView(
-  groups: readonly RibOutGroup[],
+export function groupSentAndPendingRoutes(
+  groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
   isSkipped: (prefix: string) => boolean,
-): readonly RibGroup[] {
-  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<RibOutGroup, "prefixes">>()
-  for (const [prefix, { key, ...attributes }] of keyByPrefix(groups)) {
+): readonly SentAndPendingRouteGroup[] {
+  const byKey = new Map<string, { sent: string[]; waiting: string[] } & Omit<OutgoingRouteGroup, "prefixes">>()
+  for (const [prefix, { key, ...attributes }] of indexAttributesByPrefix(groups)) {
     if (isSkipped(prefix)) continue
     let group = byKey.get(key)
     if (group === undefined) {
@@ -21,10 +21,10 @@ export function buildRibView(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === refreshPendingKey ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === resendMarkerAttributeKey ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
 
 /** The value that replaces a sent route's attribute key after a ROUTE-REFRESH. It matches no real key, so the route is resent. */
-export const refreshPendingKey = "?"
+export const resendMarkerAttributeKey = "?"

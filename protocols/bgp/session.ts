@@ -1,12 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type Family, getIpFamily, type Ip } from "../ip.ts"
-import { toFamily } from "./family.ts"
-import { ceaseSubcode, errorCode, fsmSubcode, refreshSubtype } from "./iana.ts"
-import { acceptOpen, type NegotiatedParameters, type ExpectedASN } from "./negotiation.ts"
-import { type ProtocolError, toHardReset, type Notification, createNotification } from "./notification.ts"
-import { type CapabilityOffer, type Open, buildOpen, defaultCapabilityOffer } from "./open.ts"
-import type { Message, RouteRefresh } from "./packet.ts"
-import type { ReceivedUpdate } from "./update.ts"
+import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
+import { afiSafiToFamily } from "./family.ts"
+import { ceaseSubcode, bgpErrorCode, fsmErrorSubcode, routeRefreshSubtype } from "./iana.ts"
+import { acceptOpen, type NegotiatedBgpParameters, type ExpectedASN } from "./negotiation.ts"
+import { type BgpProtocolError, toHardReset, type BgpNotification, createNotification } from "./notification.ts"
+import { type CapabilityOffer, type BgpOpenMessage, buildOpenMessage, defaultCapabilityOffer } from "./open.ts"
+import type { OutgoingBgpMessage, RouteRefresh } from "./packet.ts"
+import type { ReceivedBgpUpdate } from "./update.ts"
 import type { SessionDownReason } from "./down-reason.ts"
 
 /*
@@ -25,10 +25,10 @@ import type { SessionDownReason } from "./down-reason.ts"
  */
 
 /** The states of the BGP finite state machine (RFC 4271 §8.2.2). */
-export type State = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
+export type BgpFsmState = "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
 
 /** The settings of one BGP session. */
-export interface SessionConfig {
+export interface BgpSessionConfig {
   readonly myASN: number
   readonly peerASN: ExpectedASN
   /** The proposed hold time. 0 disables the hold timer and KEEPALIVEs. */
@@ -53,9 +53,9 @@ export type SessionCapabilityOffer = Omit<CapabilityOffer, "gracefulRestart"> & 
 }
 
 /** The state of the BGP finite state machine (RFC 4271 §8). `step` returns a new value for each event. */
-export interface Session {
-  readonly config: SessionConfig
-  readonly state: State
+export interface BgpSession {
+  readonly config: BgpSessionConfig
+  readonly state: BgpFsmState
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
   /** The ConnectRetryCounter: attempts since the session was last stable. */
@@ -65,17 +65,17 @@ export interface Session {
   /** Our BGP Identifier on this connection. */
   readonly identifier?: Ip
   /** The parameters from the OPEN exchange. They are present in the states `open-confirm` and `established`. */
-  readonly negotiated?: NegotiatedParameters
+  readonly negotiated?: NegotiatedBgpParameters
 }
 
 /** An input of the BGP state machine. */
-export type Event =
+export type BgpFsmEvent =
   | { readonly kind: "start" }
   /**
    * Stops the session until the next `start`. Without a NOTIFICATION, a peer with graceful restart keeps our routes
    * (RFC 4724 §4.2).
    */
-  | { readonly kind: "stop"; readonly notification?: Notification }
+  | { readonly kind: "stop"; readonly notification?: BgpNotification }
   | { readonly kind: "retry-timer" }
   | { readonly kind: "hold-timer" }
   | { readonly kind: "keepalive-timer" }
@@ -83,51 +83,60 @@ export type Event =
   /** The TCP connection is open. If `local` is IPv6, `identifier` is an IPv4 address that can serve as the BGP Identifier. */
   | { readonly kind: "tcp-opened"; readonly local: Ip; readonly identifier?: Ip }
   | { readonly kind: "tcp-closed"; readonly error?: string }
-  | { readonly kind: "open"; readonly open: Open }
+  | { readonly kind: "open"; readonly open: BgpOpenMessage }
   | { readonly kind: "keepalive" }
   /** An UPDATE was received. `update` has its content only if routes are imported from this peer. */
-  | { readonly kind: "update"; readonly update?: ReceivedUpdate }
+  | { readonly kind: "update"; readonly update?: ReceivedBgpUpdate }
   | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
-  | { readonly kind: "notification"; readonly notification: Notification }
+  | { readonly kind: "notification"; readonly notification: BgpNotification }
   /** The received bytes could not be decoded. */
-  | { readonly kind: "protocol-error"; readonly error: ProtocolError }
+  | { readonly kind: "protocol-error"; readonly error: BgpProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function buildOffer({ config, wasEstablished }: Session): CapabilityOffer {
+function buildOffer({ config, wasEstablished }: BgpSession): CapabilityOffer {
   const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
 
 /** The timers of a session. `stable` resets the reconnect backoff. */
-export type Timer = "retry" | "hold" | "keepalive" | "stable"
+export type BgpTimerName = "retry" | "hold" | "keepalive" | "stable"
 
 /** An action that the caller of `step` must perform. */
-export type Effect =
+export type BgpFsmEffect =
   | { readonly kind: "connect" }
-  | { readonly kind: "send"; readonly message: Message }
+  | { readonly kind: "send"; readonly message: OutgoingBgpMessage }
   /** Flushes and closes the connection. Later input is ignored. */
   | { readonly kind: "close" }
   /** Starts the named timer, and replaces it if it is already running. */
-  | { readonly kind: "set-timer"; readonly timer: Timer; readonly afterMs: number }
+  | { readonly kind: "set-timer"; readonly timer: BgpTimerName; readonly afterMs: number }
   /** Cancels all timers of the session. */
   | { readonly kind: "cancel-timers" }
   /** The peer has requested a route refresh for the family. */
-  | { readonly kind: "refresh"; readonly family: Family }
-  | { readonly kind: "state-changed"; readonly from: State; readonly to: State; readonly reason?: SessionDownReason }
+  | { readonly kind: "refresh"; readonly family: IpFamily }
+  | {
+      readonly kind: "state-changed"
+      readonly from: BgpFsmState
+      readonly to: BgpFsmState
+      readonly reason?: SessionDownReason
+    }
 
-type Step = readonly [Session, readonly Effect[]]
+type Step = readonly [BgpSession, readonly BgpFsmEffect[]]
 /** The handler of one event in one state. `random` is uniform in 0 … 2³²−1. */
-type Cell<K extends Event["kind"]> = (session: Session, event: Extract<Event, { kind: K }>, random: number) => Step
-type Table = { readonly [S in State]: { readonly [K in Event["kind"]]: Cell<K> } }
+type Cell<K extends BgpFsmEvent["kind"]> = (
+  session: BgpSession,
+  event: Extract<BgpFsmEvent, { kind: K }>,
+  random: number,
+) => Step
+type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]]: Cell<K> } }
 
 /** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
-export const openWaitMs = 10_000
+export const openMessageTimeoutMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const stableSessionMs = 10_000
+export const backoffResetUptimeMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
-export const createSession = (config: SessionConfig): Session => ({
+export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
   config,
   state: "idle",
   isStarted: false,
@@ -136,24 +145,24 @@ export const createSession = (config: SessionConfig): Session => ({
 })
 
 /** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
-export function step(session: Session, event: Event, random: number): Step {
-  const cell = table[session.state][event.kind] as (session: Session, event: Event, random: number) => Step
+export function step(session: BgpSession, event: BgpFsmEvent, random: number): Step {
+  const cell = table[session.state][event.kind] as (session: BgpSession, event: BgpFsmEvent, random: number) => Step
   return cell(session, event, random)
 }
 
 /** Ignores an event that does not apply, such as one from a closed connection. */
-const ignore = (session: Session): Step => [session, []]
+const ignore = (session: BgpSession): Step => [session, []]
 
-const unexpectedSubcodes: { readonly [S in State]?: number } = {
-  "open-sent": fsmSubcode.openSent,
-  "open-confirm": fsmSubcode.openConfirm,
-  established: fsmSubcode.established,
+const unexpectedSubcodes: { readonly [S in BgpFsmState]?: number } = {
+  "open-sent": fsmErrorSubcode.openSent,
+  "open-confirm": fsmErrorSubcode.openConfirm,
+  established: fsmErrorSubcode.established,
 }
 /** Rejects a message that is invalid in this state (RFC 6608). */
-const rejectUnexpected = (session: Session, event: Event, random: number): Step =>
+const rejectUnexpected = (session: BgpSession, event: BgpFsmEvent, random: number): Step =>
   notifyAndClose(
     session,
-    createNotification(errorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
+    createNotification(bgpErrorCode.fsm, unexpectedSubcodes[session.state] ?? 0),
     `unexpected ${event.kind.toUpperCase()} from the peer in state ${session.state}`,
     random,
   )
@@ -166,7 +175,7 @@ const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
     const reason = `${missing} (possible cause: TTL security on one side only)`
-    return notifyAndClose(session, createNotification(errorCode.holdTimer, 0), reason, random)
+    return notifyAndClose(session, createNotification(bgpErrorCode.holdTimer, 0), reason, random)
   }
 
 const connected = {
@@ -176,7 +185,7 @@ const connected = {
   "hold-timer": (session, _event, random) =>
     notifyAndClose(
       session,
-      createNotification(errorCode.holdTimer, 0),
+      createNotification(bgpErrorCode.holdTimer, 0),
       "no message from the peer within the hold time",
       random,
     ),
@@ -250,7 +259,7 @@ const table: Table = {
         const { code, subcode, data, reason } = verdict.error
         return notifyAndClose(session, createNotification(code, subcode, data), reason, random)
       }
-      const next: Session = { ...session, state: "open-confirm", negotiated: verdict.value }
+      const next: BgpSession = { ...session, state: "open-confirm", negotiated: verdict.value }
       return [next, [sendKeepalive, ...restartTimers(next, random), buildStateChange(session, next)]]
     },
     keepalive: rejectUnexpected,
@@ -264,7 +273,7 @@ const table: Table = {
     "stable-timer": ignore,
     open: rejectUnexpected,
     keepalive: (session) => {
-      const next: Session = { ...session, state: "established" }
+      const next: BgpSession = { ...session, state: "established" }
       return [next, [...restartHold(next), stableTimer, buildStateChange(session, next)]]
     },
     update: rejectUnexpected,
@@ -281,42 +290,42 @@ const table: Table = {
     // Ignore a request without the capability or for a family that was not negotiated (RFC 2918 §4). BoRR and EoRR markers are
     // ignored too (RFC 7313 §4.2).
     "route-refresh": (session, { refresh }) => {
-      const family = toFamily(refresh)
+      const family = afiSafiToFamily(refresh)
       const { routeRefresh = "no", families = [] } = session.negotiated ?? {}
-      if (refresh.subtype !== refreshSubtype.request || routeRefresh === "no") return [session, []]
+      if (refresh.subtype !== routeRefreshSubtype.request || routeRefresh === "no") return [session, []]
       return [session, family !== undefined && families.includes(family) ? [{ kind: "refresh", family }] : []]
     },
   },
 }
 
-const stableTimer: Effect = { kind: "set-timer", timer: "stable", afterMs: stableSessionMs }
-const sendKeepalive: Effect = { kind: "send", message: { kind: "keepalive" } }
+const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: backoffResetUptimeMs }
+const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
 
-const buildStateChange = (from: Session, to: Session, reason?: SessionDownReason): Effect =>
+const buildStateChange = (from: BgpSession, to: BgpSession, reason?: SessionDownReason): BgpFsmEffect =>
   omitUndefined({ kind: "state-changed", from: from.state, to: to.state, reason })
 
-function connect(session: Session): Step {
+function connect(session: BgpSession): Step {
   if (session.config.passive === true) return wait(session)
-  const next: Session = { ...session, state: "connect" }
+  const next: BgpSession = { ...session, state: "connect" }
   return [next, [{ kind: "connect" }, buildStateChange(session, next)]]
 }
 
-function wait(session: Session): Step {
+function wait(session: BgpSession): Step {
   if (session.state === "active") return [session, []]
-  const next: Session = { ...session, state: "active" }
+  const next: BgpSession = { ...session, state: "active" }
   return [next, [buildStateChange(session, next)]]
 }
 
 /** Returns the effects that start a session's timers again. It is used when the session has won a connection collision. */
-export const restartSessionTimers = (session: Session, random: number): readonly Effect[] => {
-  if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openWaitMs }]
+export const restartSessionTimers = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
+  if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
   return session.state === "established" ? [...timers, stableTimer] : timers
 }
 
 function onTcpOpened(
-  session: Session,
-  { local, identifier: interfaceIdentifier }: Extract<Event, { kind: "tcp-opened" }>,
+  session: BgpSession,
+  { local, identifier: interfaceIdentifier }: Extract<BgpFsmEvent, { kind: "tcp-opened" }>,
   random: number,
 ): Step {
   const { myASN, holdSeconds, routerId, fallbackId } = session.config
@@ -325,66 +334,66 @@ function onTcpOpened(
     const error = "there is no IPv4 address for the BGP identifier, and no router id is configured"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
   }
-  const next: Session = { ...session, state: "open-sent", identifier }
+  const next: BgpSession = { ...session, state: "open-sent", identifier }
   return [
     next,
     [
-      { kind: "send", message: buildOpen(myASN, holdSeconds, identifier, buildOffer(session)) },
-      { kind: "set-timer", timer: "hold", afterMs: openWaitMs },
+      { kind: "send", message: buildOpenMessage(myASN, holdSeconds, identifier, buildOffer(session)) },
+      { kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs },
       buildStateChange(session, next),
     ],
   ]
 }
 
 /** Sends a KEEPALIVE and schedules the next, with jitter (RFC 4271 §4.4, §10). */
-function onKeepaliveTimer(session: Session, _event: Event, random: number): Step {
+function onKeepaliveTimer(session: BgpSession, _event: BgpFsmEvent, random: number): Step {
   return [session, [sendKeepalive, ...restartKeepalive(session, random)]]
 }
 
 /** Returns the KEEPALIVE interval before jitter, or 0 if none are sent. */
-export const getKeepaliveSeconds = ({ config, negotiated }: Session): number =>
+export const getKeepaliveSeconds = ({ config, negotiated }: BgpSession): number =>
   Math.min(config.keepaliveSeconds ?? Number.POSITIVE_INFINITY, (negotiated?.holdSeconds ?? 0) / 3)
 
-function restartKeepalive(session: Session, random: number): readonly Effect[] {
+function restartKeepalive(session: BgpSession, random: number): readonly BgpFsmEffect[] {
   const seconds = getKeepaliveSeconds(session)
   if (seconds === 0) return []
   return [{ kind: "set-timer", timer: "keepalive", afterMs: applyJitter(seconds * 1000, random) }]
 }
 
-function restartHold({ negotiated }: Session): readonly Effect[] {
+function restartHold({ negotiated }: BgpSession): readonly BgpFsmEffect[] {
   const holdSeconds = negotiated?.holdSeconds ?? 0
   return holdSeconds === 0 ? [] : [{ kind: "set-timer", timer: "hold", afterMs: holdSeconds * 1000 }]
 }
 
 /** Cancels the timeout for the peer's OPEN, and starts the negotiated hold and keepalive timers. */
-const restartTimers = (session: Session, random: number): readonly Effect[] => [
+const restartTimers = (session: BgpSession, random: number): readonly BgpFsmEffect[] => [
   { kind: "cancel-timers" },
   ...restartHold(session),
   ...restartKeepalive(session, random),
 ]
 
-const wasEverEstablished = ({ wasEstablished, state }: Session): boolean => wasEstablished || state === "established"
+const wasEverEstablished = ({ wasEstablished, state }: BgpSession): boolean => wasEstablished || state === "established"
 
 /**
  * Returns true if a Cease NOTIFICATION must be wrapped in a Hard Reset, so that the peer removes our routes despite graceful
  * restart (RFC 8538 §3, §4). After a configuration change, the peer should keep the routes.
  */
-const needsHardReset = ({ negotiated }: Session, { code, subcode }: Notification): boolean =>
+const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&
-  code === errorCode.cease &&
+  code === bgpErrorCode.cease &&
   subcode !== ceaseSubcode.otherConfigurationChange
 
 /** Sends a NOTIFICATION and closes the connection. */
-function notifyAndClose(session: Session, message: Notification, detail: string, random: number): Step {
+function notifyAndClose(session: BgpSession, message: BgpNotification, detail: string, random: number): Step {
   const reason: SessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
   const [next, effects] = closeAndRetry(session, "idle", reason, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
-function closeAndRetry(session: Session, state: State, reason: SessionDownReason, random: number): Step {
+function closeAndRetry(session: BgpSession, state: BgpFsmState, reason: SessionDownReason, random: number): Step {
   const { config, isStarted, failures } = session
-  const next: Session = {
+  const next: BgpSession = {
     config,
     isStarted,
     failures: failures + 1,
@@ -402,8 +411,8 @@ function closeAndRetry(session: Session, state: State, reason: SessionDownReason
   ]
 }
 
-function stopWith(session: Session, message: Notification | undefined, first: readonly Effect[]): Step {
-  const next: Session = {
+function stopWith(session: BgpSession, message: BgpNotification | undefined, first: readonly BgpFsmEffect[]): Step {
+  const next: BgpSession = {
     config: session.config,
     state: "idle",
     isStarted: false,
@@ -416,7 +425,7 @@ function stopWith(session: Session, message: Notification | undefined, first: re
 }
 
 /** Returns the reconnect delay. With MetalLB's settings, it is 0, 1, 2, 4 … 120 seconds. */
-function computeRetryMs({ config, failures }: Session, random: number): number {
+function computeRetryMs({ config, failures }: BgpSession, random: number): number {
   if (failures === 0) return 0
   return applyJitter(Math.min(config.retry.maxMs, config.retry.firstMs * 2 ** Math.min(failures - 1, 30)), random)
 }

@@ -1,18 +1,18 @@
-import type { Family } from "../ip.ts"
+import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { type AttributeContext, encodeAttributes, type PathAttributes } from "./attributes.ts"
-import { type AttributeError, decodeAttributes } from "./decode-attributes.ts"
-import { errorCode, updateSubcode } from "./iana.ts"
+import { type AttributeEncodingOptions, encodeAttributes, type PathAttributes } from "./attributes.ts"
+import { type PathAttributeError, decodeAttributes } from "./decode-attributes.ts"
+import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
-import { type ProtocolError, toProtocolFailure } from "./notification.ts"
+import { type BgpProtocolError, toBgpErrorResult } from "./notification.ts"
 import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 
 /**
  * An UPDATE message (RFC 4271 §4.3). `withdrawn` and `nlri` are IPv4 unicast. Routes of other families are in the attributes
  * `mpReach` and `mpUnreach` (RFC 4760). All routes share the attributes.
  */
-export interface Update {
+export interface BgpUpdateMessage {
   readonly kind: "update"
   readonly withdrawn: readonly Prefix[]
   readonly attributes: PathAttributes
@@ -20,12 +20,12 @@ export interface Update {
 }
 
 /** A received UPDATE. After treat-as-withdraw, its routes of all families are in `withdrawn` (RFC 7606). */
-export interface ReceivedUpdate extends Update {
-  readonly errors: readonly AttributeError[]
+export interface ReceivedBgpUpdate extends BgpUpdateMessage {
+  readonly errors: readonly PathAttributeError[]
 }
 
 /** Builds the End-of-RIB marker: an empty UPDATE for IPv4 unicast, otherwise an empty MP_UNREACH_NLRI (RFC 4724 §2). */
-export const buildEndOfRib = (family: Family): Update => ({
+export const buildEndOfRib = (family: IpFamily): BgpUpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: family === "ipv4" ? {} : { mpUnreach: { family, withdrawn: [] } },
@@ -33,7 +33,7 @@ export const buildEndOfRib = (family: Family): Update => ({
 })
 
 /** Returns the announced and withdrawn prefixes of all families. */
-export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: Update): {
+export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: BgpUpdateMessage): {
   readonly announced: readonly Prefix[]
   readonly withdrawn: readonly Prefix[]
 } {
@@ -44,7 +44,7 @@ export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, n
 }
 
 /** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packUpdates` does. */
-export function encodeUpdateBody(update: Update, context: AttributeContext): Uint8Array {
+export function encodeUpdateBody(update: BgpUpdateMessage, context: AttributeEncodingOptions): Uint8Array {
   const withdrawn = encodeNlri(update.withdrawn)
   const attributes = encodeAttributes(update.attributes, context)
   return concatBytes([
@@ -57,13 +57,16 @@ export function encodeUpdateBody(update: Update, context: AttributeContext): Uin
 }
 
 /** Decodes an UPDATE (RFC 4271 §4.3, §6.3) with the revised error handling of RFC 7606. */
-export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): Result<ReceivedUpdate, ProtocolError> {
+export function decodeUpdateBody(
+  body: Uint8Array,
+  context: AttributeEncodingOptions,
+): Result<ReceivedBgpUpdate, BgpProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {
     // Without these lengths the NLRI cannot be located, so the session must be reset (RFC 7606 §3 (b), §5.3).
-    return toProtocolFailure(
-      errorCode.update,
-      updateSubcode.malformedAttributeList,
+    return toBgpErrorResult(
+      bgpErrorCode.update,
+      updateErrorSubcode.malformedAttributeList,
       "the length fields of the UPDATE exceed the message size",
     )
   }
@@ -74,7 +77,7 @@ export function decodeUpdateBody(body: Uint8Array, context: AttributeContext): R
   const decoded = decodeAttributes(fields.attributes, context)
   if (!decoded.ok) return decoded
   const { attributes } = decoded.value
-  const update: Update = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
+  const update: BgpUpdateMessage = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
   const errors = [...decoded.value.errors, ...findMissingAttributes(update, decoded.value.errors)]
   if (errors.some(({ treatment }) => treatment === "withdraw")) {
     const routes = extractRoutes(update)
@@ -99,7 +102,10 @@ function splitBody(body: Uint8Array): { withdrawn: Uint8Array; attributes: Uint8
 }
 
 /** Finds missing mandatory attributes, which cause treat-as-withdraw (RFC 7606 §3 (d)). */
-function findMissingAttributes({ attributes, nlri }: Update, errors: readonly AttributeError[]): AttributeError[] {
+function findMissingAttributes(
+  { attributes, nlri }: BgpUpdateMessage,
+  errors: readonly PathAttributeError[],
+): PathAttributeError[] {
   if (nlri.length === 0 && attributes.mpReach === undefined) return []
   const mandatory = [
     { code: 1, isPresent: attributes.origin !== undefined },

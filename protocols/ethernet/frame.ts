@@ -21,13 +21,13 @@ export interface EthernetFrame {
 }
 
 /** A decoding error for input that is too short. Lengths are in bytes. */
-export type TruncatedError = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
+export type TruncatedInputError = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
 
 /**
  * Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN
  * interfaces.
  */
-export function decodeFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedError> {
+export function decodeEthernetFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedInputError> {
   if (bytes.length < ethernetHeaderLength)
     return err({ kind: "truncated", need: ethernetHeaderLength, actual: bytes.length })
   return ok({
@@ -39,7 +39,7 @@ export function decodeFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedE
 }
 
 /** Encodes an Ethernet II frame, padded to the minimum length. Both addresses are six bytes. */
-export function encodeFrame({ destination, source, etherType, payload }: EthernetFrame): Uint8Array {
+export function encodeEthernetFrame({ destination, source, etherType, payload }: EthernetFrame): Uint8Array {
   const bytes = new Uint8Array(Math.max(minimumFrameLength, ethernetHeaderLength + payload.length))
   bytes.set(destination, 0)
   bytes.set(source, 6)

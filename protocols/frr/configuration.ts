@@ -1,4 +1,4 @@
-import { type Family, parseIp, getIpFamily } from "../ip.ts"
+import { type IpFamily, parseIp, getIpFamily } from "../ip.ts"
 
 /** The desired configuration of one speaker's FRR. */
 export interface FrrConfiguration {
@@ -41,11 +41,11 @@ export interface FrrNeighborConfig {
   /** The BGPPeer's `disableMP`. It has no effect in FRR, but frr-k8s still has the field. */
   readonly disableMP: boolean
   /** The routes to advertise, limited to the neighbor's address families. Each prefix is in one group. */
-  readonly routes: readonly NeighbourRoutes[]
+  readonly routes: readonly FrrRouteGroup[]
 }
 
 /** Routes with the same attributes. */
-export interface NeighbourRoutes {
+export interface FrrRouteGroup {
   /** The LOCAL_PREF of the routes. 0 selects FRR's default. */
   readonly localPref: number
   /** Standard communities such as `65000:1`, and large ones such as `65000:1:2`. */
@@ -82,13 +82,13 @@ export const listNeighbourFamilies = ({
   at,
   unnumbered,
   hasBothFamilies,
-}: Omit<FrrNeighborConfig, "routes">): readonly Family[] => {
+}: Omit<FrrNeighborConfig, "routes">): readonly IpFamily[] => {
   const ip = parseIp(at)
   return unnumbered || hasBothFamilies || ip === undefined ? ["ipv4", "ipv6"] : [getIpFamily(ip)]
 }
 
 /** Returns the address family of a prefix in CIDR notation. */
-export const getPrefixFamily = (prefix: string): Family => (prefix.includes(":") ? "ipv6" : "ipv4")
+export const getPrefixFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
 
 /** Sorts by a string key in code unit order, to match MetalLB's output. */
 export const sortByKey = <T>(all: Iterable<T>, getKey: (item: T) => string): readonly T[] =>
@@ -99,7 +99,7 @@ export const sortByKey = <T>(all: Iterable<T>, getKey: (item: T) => string): rea
 
 export const sortUnique = (texts: Iterable<string>): readonly string[] => [...new Set(texts)].sort()
 
-export const sortRouters = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
+export const sortFrrRouters = ({ routers }: FrrConfiguration): readonly FrrRouter[] =>
   sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
 /** Returns the sorted prefixes advertised to any neighbor of the router. */
@@ -107,10 +107,7 @@ export const listRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[]
   sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function groupPrefixesBy<K>(
-  routes: readonly NeighbourRoutes[],
-  values: (group: NeighbourRoutes) => readonly K[],
-) {
+export function groupPrefixesBy<K>(routes: readonly FrrRouteGroup[], values: (group: FrrRouteGroup) => readonly K[]) {
   const byValue = new Map<K, string[]>()
   for (const group of routes)
     for (const value of values(group)) {

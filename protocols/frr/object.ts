@@ -5,10 +5,10 @@ import {
   type FrrConfiguration,
   sortByKey,
   type FrrNeighborConfig,
-  type NeighbourRoutes,
+  type FrrRouteGroup,
   groupPrefixesBy,
   listRouterPrefixes,
-  sortRouters,
+  sortFrrRouters,
   sortUnique,
 } from "./configuration.ts"
 
@@ -55,7 +55,7 @@ interface NeighbourSpec {
  * describe one neighbor differently.
  */
 export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
-  const routers = sortRouters(configuration).map((router): RouterSpec => {
+  const routers = sortFrrRouters(configuration).map((router): RouterSpec => {
     const prefixes = listRouterPrefixes(router)
     return omitUndefined({
       asn: router.asn,
@@ -104,7 +104,7 @@ function buildNeighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
   })
 }
 
-function toAdvertise(routes: readonly NeighbourRoutes[]): NonNullable<NeighbourSpec["toAdvertise"]> {
+function toAdvertise(routes: readonly FrrRouteGroup[]): NonNullable<NeighbourSpec["toAdvertise"]> {
   const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
   const communities = groupPrefixesBy(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)

@@ -1,4 +1,4 @@
-import type { Family } from "../ip.ts"
+import type { IpFamily } from "../ip.ts"
 import {
   type FrrBfdProfile,
   formatCommunityName,
@@ -10,14 +10,14 @@ import {
   isLargeCommunity,
   type FrrNeighborConfig,
   formatNeighbourId,
-  type NeighbourRoutes,
+  type FrrRouteGroup,
   groupPrefixesBy,
   listRouterPrefixes,
-  sortRouters,
+  sortFrrRouters,
   sortUnique,
 } from "./configuration.ts"
 
-export interface FrrTextOptions {
+export interface FrrConfRenderOptions {
   readonly hostname: string
   /** Log level in FRR's syntax. */
   readonly logLevel: string
@@ -28,9 +28,9 @@ export interface FrrTextOptions {
 /** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbour`. */
 export function renderFrrConf(
   configuration: FrrConfiguration,
-  { hostname, logLevel, extras = "" }: FrrTextOptions,
+  { hostname, logLevel, extras = "" }: FrrConfRenderOptions,
 ): string {
-  const routers = sortRouters(configuration).map((router) => ({
+  const routers = sortFrrRouters(configuration).map((router) => ({
     ...router,
     neighbours: sortByKey(router.neighbours, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
@@ -89,13 +89,13 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
 
 const getNeighbourId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighbourId(at, vrf)
 
-const families: readonly Family[] = ["ipv4", "ipv6"]
-const getIpKeyword = (family: Family): string => (family === "ipv4" ? "ip" : "ipv6")
+const families: readonly IpFamily[] = ["ipv4", "ipv6"]
+const getIpKeyword = (family: IpFamily): string => (family === "ipv4" ? "ip" : "ipv6")
 
 /** A prefix list and the `set` clause of its route map entry. */
 interface RouteMapEntry {
   readonly list: string
-  readonly family: Family
+  readonly family: IpFamily
   readonly set: string
   readonly prefixes: readonly string[]
 }
@@ -165,8 +165,8 @@ function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: nu
  * Builds one route map entry for each attribute value, such as a community, and IP family. They are sorted by prefix list name.
  */
 function buildRouteMapEntries<K>(
-  routes: readonly NeighbourRoutes[],
-  values: (group: NeighbourRoutes) => readonly K[],
+  routes: readonly FrrRouteGroup[],
+  values: (group: FrrRouteGroup) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
   const entries = [...groupPrefixesBy(routes, values)].flatMap(([value, prefixes]) =>
@@ -180,7 +180,7 @@ function buildRouteMapEntries<K>(
   return sortByKey(entries, ({ list }) => list)
 }
 
-const renderPrefixList = (family: Family, name: string, prefixes: readonly string[]): string[] =>
+const renderPrefixList = (family: IpFamily, name: string, prefixes: readonly string[]): string[] =>
   prefixes.map((prefix, i) => `${getIpKeyword(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
 function renderRouter(router: FrrRouter): string[] {
@@ -236,14 +236,14 @@ function renderSession(neighbour: FrrNeighborConfig, routerAsn: number): string[
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 
-const renderNeighbourFamily = ({ at }: FrrNeighborConfig, name: string, family: Family): string[] =>
+const renderNeighbourFamily = ({ at }: FrrNeighborConfig, name: string, family: IpFamily): string[] =>
   renderAddressFamily(family, [
     `neighbor ${at} activate`,
     `neighbor ${at} route-map ${name}-in in`,
     `neighbor ${at} route-map ${name}-out out`,
   ])
 
-const renderAddressFamily = (family: Family, lines: readonly string[]): string[] => [
+const renderAddressFamily = (family: IpFamily, lines: readonly string[]): string[] => [
   `  address-family ${family} unicast`,
   ...lines.map((line) => `    ${line}`),
   "  exit-address-family",

@@ -5,12 +5,12 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type HeartbeatAddressState,
-  failureCauses,
+  type HeartbeatAddressOwnership,
+  nodeFailureCauses,
   type Heartbeat,
   heartbeatKinds,
-  claimPrecedences,
-  type HeartbeatSuspect,
+  addressOwnershipRanks,
+  type HeartbeatSuspectedNode,
 } from "./message.ts"
 
 /*
@@ -41,7 +41,7 @@ const scratchBody = scratch.subarray(ethernetHeaderLength)
 const scratchMessage = Buffer.alloc(messageBytes)
 
 /** Why a frame is not a valid heartbeat. `foreign` means that another protocol uses the experimental EtherType. */
-export type HeartbeatError = "foreign" | "malformed" | "unauthenticated"
+export type HeartbeatDecodeError = "foreign" | "malformed" | "unauthenticated"
 
 /** The HMAC keys that authenticate heartbeats. They are key objects, because raw bytes make `createHmac` slower. */
 export type HeartbeatKeys = readonly KeyObject[]
@@ -50,7 +50,7 @@ export type HeartbeatKeys = readonly KeyObject[]
  * Derives the HMAC keys for heartbeats from the gossip keys. If there are no gossip keys, a fixed key that is not secret is
  * used.
  */
-export const deriveKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
+export const deriveHeartbeatKeys = (gossipKeys: readonly Uint8Array[]): HeartbeatKeys =>
   (gossipKeys.length === 0 ? [new Uint8Array(32)] : gossipKeys.slice(0, maxTags)).map((key) =>
     createSecretKey(createHmac("sha256", key).update("troupe heartbeat").digest()),
   )
@@ -106,10 +106,10 @@ export function encodeHeartbeats(
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, claimPrecedences.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, addressOwnershipRanks.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
-      add(type, cause === undefined ? noCause : failureCauses.indexOf(cause), name)
+      add(type, cause === undefined ? noCause : nodeFailureCauses.indexOf(cause), name)
     }
   }
   body.writeUInt32BE(magic, 0)
@@ -121,7 +121,10 @@ export function encodeHeartbeats(
 }
 
 /** Authenticates an Ethernet frame and decodes its heartbeats. They are parsed only if an HMAC tag matches. Never throws. */
-export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result<readonly Heartbeat[], HeartbeatError> {
+export function decodeHeartbeats(
+  frame: Uint8Array,
+  keys: HeartbeatKeys,
+): Result<readonly Heartbeat[], HeartbeatDecodeError> {
   if (frame.length < ethernetHeaderLength + fixedBytes) return err("foreign")
   const payload = Buffer.from(
     frame.buffer,
@@ -143,11 +146,11 @@ export function decodeHeartbeats(frame: Uint8Array, keys: HeartbeatKeys): Result
 }
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
-  suspects: HeartbeatSuspect[]
-  addresses: HeartbeatAddressState[]
+  suspects: HeartbeatSuspectedNode[]
+  addresses: HeartbeatAddressOwnership[]
 }
 
-function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> {
+function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeError> {
   const mac = formatMac(body.subarray(7, fixedBytes))
   const messages: Decoded[] = []
   let from = ""
@@ -179,10 +182,10 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatError> 
     else if (type === fields.suspect || type === fields.confirmedSuspect) {
       const isConfirmed = type === fields.confirmedSuspect || undefined
       message.suspects.push(
-        omitUndefined({ name: body.toString("utf8", start, at), cause: failureCauses[code], isConfirmed }),
+        omitUndefined({ name: body.toString("utf8", start, at), cause: nodeFailureCauses[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), claimPrecedences[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), addressOwnershipRanks[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

@@ -2,11 +2,17 @@ import type { Ip } from "../ip.ts"
 
 /** The kinds of heartbeat messages. A kind is encoded as its index in this list, as are the values of the next two lists. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
-export const failureCauses = ["process-dead", "node-gone", "heartbeat-timeout", "not-on-segment", "released"] as const
-export const claimPrecedences = ["none", "released", "second", "disputed", "first"] as const
+export const nodeFailureCauses = [
+  "process-dead",
+  "node-gone",
+  "heartbeat-timeout",
+  "not-on-segment",
+  "released",
+] as const
+export const addressOwnershipRanks = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
-export type FailureCause = (typeof failureCauses)[number]
+export type NodeFailureCause = (typeof nodeFailureCauses)[number]
 
 /** Maximum number of `addresses` in one message. */
 export const maxHeartbeatAddresses = 32
@@ -32,18 +38,18 @@ export interface Heartbeat {
    */
   readonly downCount: number
   /** The nodes that do not answer the sender's pings. An ack lists only nodes that the acknowledged ping asked about. */
-  readonly suspects: readonly HeartbeatSuspect[]
+  readonly suspects: readonly HeartbeatSuspectedNode[]
   /** Whether the sender announces certain Service addresses. An ack lists the same addresses as the ping that it acknowledges. */
-  readonly addresses: readonly HeartbeatAddressState[]
+  readonly addresses: readonly HeartbeatAddressOwnership[]
   /** In an ack, a Service address that the sender announces. The recipient tests whether it gets ARP or NDP replies for it. */
   readonly sample: Ip | undefined
 }
 
 /** A node that does not answer the sender's heartbeats. */
-export interface HeartbeatSuspect {
+export interface HeartbeatSuspectedNode {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
-  readonly cause?: FailureCause
+  readonly cause?: NodeFailureCause
   /** Set in an ack if the sender has already declared this node down. Otherwise `cause` is only the sender's own suspicion. */
   readonly isConfirmed?: true
 }
@@ -51,7 +57,7 @@ export interface HeartbeatSuspect {
 /**
  * Whether the sender of a heartbeat announces one Service address, and how it ranks itself against the recipient as the owner.
  */
-export interface HeartbeatAddressState {
+export interface HeartbeatAddressOwnership {
   readonly ip: Ip
   /**
    * How strongly the sender claims the address.
@@ -61,5 +67,5 @@ export interface HeartbeatAddressState {
    * - `disputed`: The sender announces it and considers itself the better owner, but the recipient may disagree.
    * - `first`: The sender announces it and is certain that it is the better owner.
    */
-  readonly precedence: (typeof claimPrecedences)[number]
+  readonly precedence: (typeof addressOwnershipRanks)[number]
 }

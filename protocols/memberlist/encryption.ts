@@ -10,12 +10,12 @@ const BLOCK_BYTES = 16
  * The version of memberlist's encryption format. Version 1 has no padding (protocol version 2 and later). Version 0
  * pads to whole blocks (PKCS #7, protocol version 1).
  */
-export type EncryptionVersion = 0 | 1
+export type GossipEncryptionVersion = 0 | 1
 
 /** The bytes that encryption adds to a packet: version, nonce and tag. */
 export const encryptionOverheadBytes: number = 1 + NONCE_BYTES + TAG_BYTES
 
-export type EncryptionError =
+export type GossipDecryptionError =
   | { readonly kind: "ciphertext-too-short"; readonly actual: number }
   | { readonly kind: "unknown-encryption-version"; readonly version: number }
   /** No key decrypts the message, or its content or label was modified. */
@@ -27,11 +27,11 @@ export interface EncryptionParameters {
   readonly key: Uint8Array
   /** The AES-GCM nonce of 12 bytes. It must never be used twice with the same key. */
   readonly nonce: Uint8Array
-  readonly version?: EncryptionVersion
+  readonly version?: GossipEncryptionVersion
 }
 
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
-export function encrypt(plain: Uint8Array, encryption: EncryptionParameters, additional: Uint8Array): Uint8Array {
+export function encryptGossip(plain: Uint8Array, encryption: EncryptionParameters, additional: Uint8Array): Uint8Array {
   const { key, nonce, version = 1 } = encryption
   const cipher = createCipheriv(getAlgorithm(key), key, nonce)
   cipher.setAAD(additional)
@@ -40,17 +40,17 @@ export function encrypt(plain: Uint8Array, encryption: EncryptionParameters, add
   return Buffer.concat([Uint8Array.of(version), nonce, sealed, cipher.getAuthTag()])
 }
 
-export function getEncryptedLength(plainBytes: number, version: EncryptionVersion = 1): number {
+export function getEncryptedLength(plainBytes: number, version: GossipEncryptionVersion = 1): number {
   return encryptionOverheadBytes + (version === 1 ? plainBytes : plainBytes + BLOCK_BYTES - (plainBytes % BLOCK_BYTES))
 }
 
 /** Decrypts with the first matching key, and passes that key to `onKeyMatched`. Accepts both encryption versions. */
-export function decrypt(
+export function decryptGossip(
   payload: Uint8Array,
   keys: readonly Uint8Array[],
   additional: Uint8Array,
   onKeyMatched?: (key: Uint8Array) => void,
-): Result<Uint8Array, EncryptionError> {
+): Result<Uint8Array, GossipDecryptionError> {
   const version = payload[0]
   if (version === undefined) return err({ kind: "ciphertext-too-short", actual: 0 })
   if (version > 1) return err({ kind: "unknown-encryption-version", version })
@@ -83,15 +83,15 @@ function pad(plain: Uint8Array): Uint8Array {
   return Buffer.concat([plain, new Uint8Array(missing).fill(missing)])
 }
 
-function unpad(plain: Uint8Array): Result<Uint8Array, EncryptionError> {
+function unpad(plain: Uint8Array): Result<Uint8Array, GossipDecryptionError> {
   const added = plain.at(-1) ?? 0
   if (added < 1 || added > BLOCK_BYTES || added > plain.length) return err({ kind: "bad-padding" })
   return ok(plain.subarray(0, plain.length - added))
 }
 
 /** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
-export const deriveMetallbKeys = (secret: Uint8Array): readonly Uint8Array[] => [
-  deriveMetallbKey(secret),
+export const deriveMetallbGossipKeys = (secret: Uint8Array): readonly Uint8Array[] => [
+  deriveLegacyGossipKey(secret),
   deriveDigestKey(secret),
 ]
 
@@ -103,7 +103,7 @@ const deriveDigestKey = (secret: Uint8Array): Uint8Array =>
  * Derives the key of MetalLB before v0.16: the secret's raw bytes followed by the SHA-256 of empty input, truncated to
  * 32 bytes (16 before v0.14.0). A trailing newline is part of the secret.
  */
-export function deriveMetallbKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
+export function deriveLegacyGossipKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
   const hashOfNothing = createHash("sha256").digest()
   return Uint8Array.from(Buffer.concat([secret, hashOfNothing]).subarray(0, keyBytes))
 }

@@ -1,127 +1,143 @@
 import { err, ok, type Result } from "../../common/result.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
-import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
 import {
-  type DecodedStruct,
-  boolField,
-  countField,
-  optionalField,
-  bytesField,
-  type Struct,
-  defineStruct,
-  textField,
-  uint16Field,
-  uint32Field,
+  maxGossipMembers,
+  memberlistMessageType,
+  type GossipStreamLimits,
+  computeGossipStreamLimits,
+} from "./numbers.ts"
+import {
+  type DecodedMsgpackStruct,
+  boolFieldCodec,
+  countFieldCodec,
+  createOptionalFieldCodec,
+  bytesFieldCodec,
+  type MsgpackStructCodec,
+  defineMsgpackStruct,
+  textFieldCodec,
+  uint16FieldCodec,
+  uint32FieldCodec,
 } from "./struct.ts"
 
-const optionalBytes = optionalField(bytesField, (value) => value === undefined || value.length === 0)
-const optionalText = optionalField(textField, (value) => value === "")
-const optionalUint16 = optionalField(uint16Field, (value) => value === 0)
+const optionalBytes = createOptionalFieldCodec(bytesFieldCodec, (value) => value === undefined || value.length === 0)
+const optionalText = createOptionalFieldCodec(textFieldCodec, (value) => value === "")
+const optionalUint16 = createOptionalFieldCodec(uint16FieldCodec, (value) => value === 0)
 
 const pingFields = {
-  SeqNo: uint32Field,
-  Node: textField,
+  SeqNo: uint32FieldCodec,
+  Node: textFieldCodec,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
 const indirectPingFields = {
-  SeqNo: uint32Field,
-  Target: bytesField,
-  Port: uint16Field,
-  Node: textField,
-  Nack: boolField,
+  SeqNo: uint32FieldCodec,
+  Target: bytesFieldCodec,
+  Port: uint16FieldCodec,
+  Node: textFieldCodec,
+  Nack: boolFieldCodec,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
-const ackFields = { SeqNo: uint32Field, Payload: bytesField }
-const nackFields = { SeqNo: uint32Field }
-const accusationFields = { Incarnation: uint32Field, Node: textField, From: textField }
+const ackFields = { SeqNo: uint32FieldCodec, Payload: bytesFieldCodec }
+const nackFields = { SeqNo: uint32FieldCodec }
+const accusationFields = { Incarnation: uint32FieldCodec, Node: textFieldCodec, From: textFieldCodec }
 const aliveFields = {
-  Incarnation: uint32Field,
-  Node: textField,
-  Addr: bytesField,
-  Port: uint16Field,
-  Meta: bytesField,
-  Vsn: bytesField,
+  Incarnation: uint32FieldCodec,
+  Node: textFieldCodec,
+  Addr: bytesFieldCodec,
+  Port: uint16FieldCodec,
+  Meta: bytesFieldCodec,
+  Vsn: bytesFieldCodec,
 }
-const errorFields = { Error: textField }
-const pushPullHeaderFields = { Nodes: countField, UserStateLen: countField, Join: boolField }
+const errorFields = { Error: textFieldCodec }
+const pushPullHeaderFields = { Nodes: countFieldCodec, UserStateLen: countFieldCodec, Join: boolFieldCodec }
 const pushPullNodeFields = {
-  Name: textField,
-  Addr: bytesField,
-  Port: uint16Field,
-  Meta: bytesField,
-  Incarnation: uint32Field,
-  State: countField,
-  Vsn: bytesField,
+  Name: textFieldCodec,
+  Addr: bytesFieldCodec,
+  Port: uint16FieldCodec,
+  Meta: bytesFieldCodec,
+  Incarnation: uint32FieldCodec,
+  State: countFieldCodec,
+  Vsn: bytesFieldCodec,
 }
-const userHeaderFields = { UserMsgLen: countField }
+const userHeaderFields = { UserMsgLen: countFieldCodec }
 
 /**
  * A gossip ping, which tests whether the member named `node` is alive. If `node` is empty, any receiver answers. The ack is
  * sent to the source address and port in the message, if they are set.
  */
-export type Ping = { readonly kind: "ping" } & DecodedStruct<typeof pingFields>
+export type GossipPing = { readonly kind: "ping" } & DecodedMsgpackStruct<typeof pingFields>
 /** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
-export type IndirectPing = { readonly kind: "indirect-ping" } & DecodedStruct<typeof indirectPingFields>
+export type GossipIndirectPing = { readonly kind: "indirect-ping" } & DecodedMsgpackStruct<typeof indirectPingFields>
 /** The reply to a ping, with the same sequence number. */
-export type Ack = { readonly kind: "ack" } & DecodedStruct<typeof ackFields>
+export type GossipAck = { readonly kind: "ack" } & DecodedMsgpackStruct<typeof ackFields>
 /** A relay's report that the target of an indirect ping did not respond. */
-export type Nack = { readonly kind: "nack" } & DecodedStruct<typeof nackFields>
+export type GossipNack = { readonly kind: "nack" } & DecodedMsgpackStruct<typeof nackFields>
 /** Declares a node suspect. The node can refute that with a higher incarnation. */
-export type SuspectMessage = { readonly kind: "suspect" } & DecodedStruct<typeof accusationFields>
+export type MemberSuspectMessage = { readonly kind: "suspect" } & DecodedMsgpackStruct<typeof accusationFields>
 /** Declares a node dead. If `from` is the node itself, it has left gracefully. */
-export type DeadMessage = { readonly kind: "dead" } & DecodedStruct<typeof accusationFields>
+export type MemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
 /** Declares a node alive. `addr` has 4 or 16 bytes and is forwarded unchanged, because memberlist compares the raw bytes. */
-export type AliveMessage = { readonly kind: "alive" } & DecodedStruct<typeof aliveFields>
-export type UserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
-export type StreamError = { readonly kind: "error" } & DecodedStruct<typeof errorFields>
-/** One member's entry in a push/pull, the exchange of full member tables. `nodeState` lists the values of `state`. */
-export type PushPullNode = DecodedStruct<typeof pushPullNodeFields>
+export type MemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
+export type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
+export type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
+/** One member's entry in a push/pull, the exchange of full member tables. `memberlistNodeState` lists the values of `state`. */
+export type PushPullMemberEntry = DecodedMsgpackStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */
-export interface PushPull {
+export interface GossipPushPullMessage {
   readonly kind: "push-pull"
   readonly join: boolean
-  readonly nodes: readonly PushPullNode[]
+  readonly nodes: readonly PushPullMemberEntry[]
   readonly userState: Uint8Array
 }
 
 /** The messages sent over UDP. */
-export type PacketMessage = Ping | IndirectPing | Ack | Nack | SuspectMessage | AliveMessage | DeadMessage | UserMessage
+export type GossipUdpMessage =
+  | GossipPing
+  | GossipIndirectPing
+  | GossipAck
+  | GossipNack
+  | MemberSuspectMessage
+  | MemberAliveMessage
+  | MemberDeadMessage
+  | GossipUserMessage
 /** The messages sent over TCP. */
-export type StreamMessage = Ping | Ack | StreamError | PushPull | UserMessage
+export type GossipTcpMessage = GossipPing | GossipAck | GossipErrorMessage | GossipPushPullMessage | GossipUserMessage
 
-export type MessageError =
+export type GossipMessageDecodeError =
   | MsgpackError
   | { readonly kind: "empty" }
   | { readonly kind: "unexpected-type"; readonly type: number }
   | { readonly kind: "too-many-nodes"; readonly actual: number }
   | { readonly kind: "too-long"; readonly actual: number; readonly limit: number }
 
-type StructMessage = Exclude<PacketMessage | StreamMessage, UserMessage | PushPull>
+type StructMessage = Exclude<GossipUdpMessage | GossipTcpMessage, GossipUserMessage | GossipPushPullMessage>
 /** The type byte and codec of each message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
-  ping: defineRow(memberlistMessageType.ping, defineStruct("ping", pingFields)),
-  "indirect-ping": defineRow(memberlistMessageType.indirectPing, defineStruct("indirect ping", indirectPingFields)),
-  ack: defineRow(memberlistMessageType.ack, defineStruct("ack", ackFields)),
-  nack: defineRow(memberlistMessageType.nack, defineStruct("nack", nackFields)),
-  suspect: defineRow(memberlistMessageType.suspect, defineStruct("suspect", accusationFields)),
-  dead: defineRow(memberlistMessageType.dead, defineStruct("dead", accusationFields)),
-  alive: defineRow(memberlistMessageType.alive, defineStruct("alive", aliveFields)),
-  error: defineRow(memberlistMessageType.error, defineStruct("error", errorFields)),
+  ping: defineRow(memberlistMessageType.ping, defineMsgpackStruct("ping", pingFields)),
+  "indirect-ping": defineRow(
+    memberlistMessageType.indirectPing,
+    defineMsgpackStruct("indirect ping", indirectPingFields),
+  ),
+  ack: defineRow(memberlistMessageType.ack, defineMsgpackStruct("ack", ackFields)),
+  nack: defineRow(memberlistMessageType.nack, defineMsgpackStruct("nack", nackFields)),
+  suspect: defineRow(memberlistMessageType.suspect, defineMsgpackStruct("suspect", accusationFields)),
+  dead: defineRow(memberlistMessageType.dead, defineMsgpackStruct("dead", accusationFields)),
+  alive: defineRow(memberlistMessageType.alive, defineMsgpackStruct("alive", aliveFields)),
+  error: defineRow(memberlistMessageType.error, defineMsgpackStruct("error", errorFields)),
 }
-const pushPullHeader = defineStruct("push/pull header", pushPullHeaderFields)
-const pushPullNode = defineStruct("push/pull node", pushPullNodeFields)
-const userHeader = defineStruct("user header", userHeaderFields)
+const pushPullHeader = defineMsgpackStruct("push/pull header", pushPullHeaderFields)
+const pushPullNode = defineMsgpackStruct("push/pull node", pushPullNodeFields)
+const userHeader = defineMsgpackStruct("user header", userHeaderFields)
 
 interface Row<M> {
   readonly type: number
-  readonly body: Struct<Omit<M, "kind">>
+  readonly body: MsgpackStructCodec<Omit<M, "kind">>
 }
-function defineRow<M>(type: number, body: Struct<Omit<M, "kind">>): Row<M> {
+function defineRow<M>(type: number, body: MsgpackStructCodec<Omit<M, "kind">>): Row<M> {
   return { type, body }
 }
 
@@ -136,7 +152,7 @@ const packetKinds = new Map<number, Exclude<StructMessage["kind"], "error">>([
 ])
 
 /** Encodes the type byte and the body, without compression or encryption. */
-export function encodeMessage(message: PacketMessage): Uint8Array {
+export function encodeGossipUdpMessage(message: GossipUdpMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "user") {
     writer.byte(memberlistMessageType.user)
@@ -146,7 +162,7 @@ export function encodeMessage(message: PacketMessage): Uint8Array {
 }
 
 /** Decodes a UDP message, ignoring trailing bytes as memberlist does. Never throws. */
-export function decodeMessage(bytes: Uint8Array): Result<PacketMessage, MessageError> {
+export function decodeGossipUdpMessage(bytes: Uint8Array): Result<GossipUdpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
   if (type === undefined) return err({ kind: "empty" })
   if (type === memberlistMessageType.user) return ok({ kind: "user", payload: new MsgpackReader(bytes, 1).rest() })
@@ -154,11 +170,11 @@ export function decodeMessage(bytes: Uint8Array): Result<PacketMessage, MessageE
   if (kind === undefined) return err({ kind: "unexpected-type", type })
   const reader = new MsgpackReader(bytes, 1)
   const body = rows[kind].body.read(reader)
-  return reader.error ? err(reader.error) : ok({ kind, ...body } as PacketMessage)
+  return reader.error ? err(reader.error) : ok({ kind, ...body } as GossipUdpMessage)
 }
 
 /** Encodes a TCP message, without compression or encryption. */
-export function encodeStreamMessage(message: StreamMessage): Uint8Array {
+export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
   const writer = new MsgpackWriter()
   if (message.kind === "push-pull") {
     writer.byte(memberlistMessageType.pushPull)
@@ -177,22 +193,22 @@ export function encodeStreamMessage(message: StreamMessage): Uint8Array {
 /**
  * The saved position in a partly decoded push/pull message (a full member list). Decoding resumes there when more bytes arrive.
  */
-export interface PushPullProgress {
-  header?: DecodedStruct<typeof pushPullHeaderFields> | undefined
-  readonly nodes: PushPullNode[]
+export interface PushPullDecodeProgress {
+  header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
+  readonly nodes: PushPullMemberEntry[]
   offset: number
 }
-export const initialPushPullProgress = (): PushPullProgress => ({ nodes: [], offset: 1 })
+export const createPushPullDecodeProgress = (): PushPullDecodeProgress => ({ nodes: [], offset: 1 })
 
 /**
  * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
  * Never throws.
  */
-export function decodeStreamMessage(
+export function decodeGossipTcpMessage(
   bytes: Uint8Array,
-  max: StreamLimits = computeStreamLimits(maxRingSize),
-  progress: PushPullProgress = initialPushPullProgress(),
-): Result<StreamMessage, MessageError> {
+  max: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
+  progress: PushPullDecodeProgress = createPushPullDecodeProgress(),
+): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)
   switch (type) {
@@ -218,9 +234,9 @@ export function decodeStreamMessage(
 
 function readPushPull(
   bytes: Uint8Array,
-  max: StreamLimits,
-  progress: PushPullProgress,
-): Result<StreamMessage, MessageError> {
+  max: GossipStreamLimits,
+  progress: PushPullDecodeProgress,
+): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
   if (!header) return err(reader.error ?? { kind: "empty" })
@@ -236,19 +252,22 @@ function readPushPull(
 }
 
 /** Saves the reader's offset in `progress` and returns the value just read. Returns undefined if the reader has an error. */
-function advanceProgress<T>(reader: MsgpackReader, progress: PushPullProgress, value: T): T | undefined {
+function advanceProgress<T>(reader: MsgpackReader, progress: PushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset
   return value
 }
 
-const toTooLongError = (actual: number, { bytes }: StreamLimits): MessageError => ({
+const toTooLongError = (actual: number, { bytes }: GossipStreamLimits): GossipMessageDecodeError => ({
   kind: "too-long",
   actual,
   limit: bytes,
 })
 
-function toResult(reader: MsgpackReader, message: StreamMessage): Result<StreamMessage, MessageError> {
+function toResult(
+  reader: MsgpackReader,
+  message: GossipTcpMessage,
+): Result<GossipTcpMessage, GossipMessageDecodeError> {
   return reader.error ? err(reader.error) : ok(message)
 }
 

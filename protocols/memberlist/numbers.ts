@@ -18,7 +18,7 @@ export const memberlistMessageType = {
 } as const
 
 /** State of a node in a push/pull entry. */
-export const nodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
+export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
 /**
  * The six version bytes that every MetalLB speaker sends: the minimum, maximum and current version of the memberlist protocol,
@@ -46,10 +46,10 @@ export const memberlistLimits = {
 } as const
 
 /** The maximum number of members in the gossip cluster. Kubernetes supports 5000 nodes. */
-export const maxRingSize = 8192
+export const maxGossipMembers = 8192
 
 /** The size limits of a gossip message that is received over TCP. */
-export interface StreamLimits {
+export interface GossipStreamLimits {
   /** The maximum size of the message in bytes. It applies both before and after decompression. */
   readonly bytes: number
   /** Maximum number of entries in a push/pull. */
@@ -60,7 +60,7 @@ export interface StreamLimits {
  * Returns the size limits of a gossip TCP stream for a cluster of this size. One member's entry takes 85 to 850 bytes, and
  * compression can enlarge it by 50%. A fixed allowance covers members that this node does not know yet.
  */
-export const computeStreamLimits = (knownNodes: number): StreamLimits => ({
+export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
   bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),
   nodes: 1024 + 2 * knownNodes,
 })

@@ -1,16 +1,16 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decrypt, type EncryptionError, encrypt, type EncryptionParameters } from "./encryption.ts"
-import { decodeMessage, type MessageError, type PacketMessage } from "./message.ts"
+import { decryptGossip, type GossipDecryptionError, encryptGossip, type EncryptionParameters } from "./encryption.ts"
+import { decodeGossipUdpMessage, type GossipMessageDecodeError, type GossipUdpMessage } from "./message.ts"
 import { memberlistLimits, memberlistMessageType } from "./numbers.ts"
 import {
-  decodeWithChecksum,
-  decodeCompound,
-  decodeCompressed,
-  encodeWithChecksum,
-  encodeCompressed,
-  encodeLabel,
-  readLabelHeaderLength,
-  type EnvelopeError,
+  verifyAndStripChecksum,
+  decodeCompoundMessage,
+  decompressGossipMessage,
+  prependChecksum,
+  compressGossipMessage,
+  encodeGossipLabelHeader,
+  readGossipLabelHeaderLength,
+  type GossipEnvelopeError,
 } from "./wrapping.ts"
 
 /**
@@ -19,7 +19,7 @@ import {
  *
  * An encrypted packet has no marker that identifies it, so the receiver must know from its configuration whether to decrypt.
  */
-export interface PacketEncodingOptions {
+export interface GossipPacketEncodingOptions {
   readonly label: Uint8Array
   readonly shouldCompress: boolean
   readonly hasChecksum: boolean
@@ -27,7 +27,7 @@ export interface PacketEncodingOptions {
 }
 
 /** The label (memberlist's cluster name) that received gossip packets must have, and the keys that decrypt them. */
-export interface PacketSecurity {
+export interface GossipDecryptionOptions {
   readonly label: Uint8Array
   /** The decryption keys, which are tried in order. An empty list disables encryption. */
   readonly keys: readonly Uint8Array[]
@@ -37,34 +37,37 @@ export interface PacketSecurity {
   readonly acceptsPlaintext?: boolean
 }
 
-export type PacketError =
-  | MessageError
-  | EnvelopeError
-  | EncryptionError
+export type GossipPacketDecodeError =
+  | GossipMessageDecodeError
+  | GossipEnvelopeError
+  | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "nested-too-deep" }
 
 export interface GossipPacket {
-  readonly messages: readonly PacketMessage[]
+  readonly messages: readonly GossipUdpMessage[]
   /** Errors of parts that could not be decoded. The other parts remain valid. */
-  readonly errors: readonly PacketError[]
+  readonly errors: readonly GossipPacketDecodeError[]
 }
 
 /** Builds a datagram from an encoded message, with the layers that `options` selects. */
-export function encodePacket(message: Uint8Array, options: PacketEncodingOptions): Uint8Array {
+export function encodeGossipPacket(message: Uint8Array, options: GossipPacketEncodingOptions): Uint8Array {
   let bytes = message
   if (options.shouldCompress) {
-    const compressed = encodeCompressed(message)
+    const compressed = compressGossipMessage(message)
     if (compressed.length < message.length) bytes = compressed
   }
-  if (options.hasChecksum) bytes = encodeWithChecksum(bytes)
-  if (options.encryption) bytes = encrypt(bytes, options.encryption, options.label)
-  return options.label.length > 0 ? Buffer.concat([encodeLabel(options.label), bytes]) : bytes
+  if (options.hasChecksum) bytes = prependChecksum(bytes)
+  if (options.encryption) bytes = encryptGossip(bytes, options.encryption, options.label)
+  return options.label.length > 0 ? Buffer.concat([encodeGossipLabelHeader(options.label), bytes]) : bytes
 }
 
 /** Decrypts, decompresses and decodes a datagram. Never throws. */
-export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Result<GossipPacket, PacketError> {
-  const header = readLabelHeaderLength(bytes)
+export function decodeGossipPacket(
+  bytes: Uint8Array,
+  security: GossipDecryptionOptions,
+): Result<GossipPacket, GossipPacketDecodeError> {
+  const header = readGossipLabelHeaderLength(bytes)
   if (!header.ok) return header
   if (header.value === undefined) return err({ kind: bytes.length === 0 ? "empty" : "bad-label-header" })
   const label = header.value > 0 ? bytes.subarray(2, header.value) : bytes.subarray(0, 0)
@@ -72,32 +75,32 @@ export function decodePacket(bytes: Uint8Array, security: PacketSecurity): Resul
 
   let plain = bytes.subarray(header.value)
   if (security.keys.length > 0) {
-    const opened = decrypt(plain, security.keys, security.label, security.onKeyMatched)
+    const opened = decryptGossip(plain, security.keys, security.label, security.onKeyMatched)
     if (opened.ok) plain = opened.value
     else if (!security.acceptsPlaintext) return opened
   }
-  const checked = decodeWithChecksum(plain)
+  const checked = verifyAndStripChecksum(plain)
   if (!checked.ok) return checked
 
-  const messages: PacketMessage[] = []
-  const errors: PacketError[] = []
+  const messages: GossipUdpMessage[] = []
+  const errors: GossipPacketDecodeError[] = []
   let inflatable: number = memberlistLimits.packetInflatedBytes
   const unwrap = (part: Uint8Array, depth: number): void => {
     if (messages.length + errors.length >= memberlistLimits.packetMessages) return
     if (depth > memberlistLimits.packetDepth) {
       errors.push({ kind: "nested-too-deep" })
     } else if (part[0] === memberlistMessageType.compound) {
-      const compound = decodeCompound(part)
+      const compound = decodeCompoundMessage(part)
       if (!compound.ok) return void errors.push(compound.error)
       for (const inner of compound.value.parts) unwrap(inner, depth + 1)
       if (compound.value.truncated > 0) errors.push({ kind: "compound-truncated", actual: part.length })
     } else if (part[0] === memberlistMessageType.compress) {
-      const inflated = decodeCompressed(part, inflatable)
+      const inflated = decompressGossipMessage(part, inflatable)
       if (!inflated.ok) return void errors.push(inflated.error)
       inflatable -= inflated.value.length
       unwrap(inflated.value, depth + 1)
     } else {
-      const message = decodeMessage(part)
+      const message = decodeGossipUdpMessage(part)
       if (message.ok) messages.push(message.value)
       else errors.push(message.error)
     }

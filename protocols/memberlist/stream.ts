@@ -1,21 +1,32 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decrypt, type EncryptionError, encrypt, getEncryptedLength, type EncryptionParameters } from "./encryption.ts"
 import {
-  decodeStreamMessage,
-  encodeStreamMessage,
-  type MessageError,
-  initialPushPullProgress,
-  type StreamMessage,
+  decryptGossip,
+  type GossipDecryptionError,
+  encryptGossip,
+  getEncryptedLength,
+  type EncryptionParameters,
+} from "./encryption.ts"
+import {
+  decodeGossipTcpMessage,
+  encodeGossipTcpMessage,
+  type GossipMessageDecodeError,
+  createPushPullDecodeProgress,
+  type GossipTcpMessage,
 } from "./message.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
-import { maxRingSize, memberlistMessageType, type StreamLimits, computeStreamLimits } from "./numbers.ts"
-import type { PacketSecurity } from "./packet.ts"
 import {
-  decodeCompressed,
-  encodeCompressed,
-  encodeLabel,
-  readLabelHeaderLength,
-  type EnvelopeError,
+  maxGossipMembers,
+  memberlistMessageType,
+  type GossipStreamLimits,
+  computeGossipStreamLimits,
+} from "./numbers.ts"
+import type { GossipDecryptionOptions } from "./packet.ts"
+import {
+  decompressGossipMessage,
+  compressGossipMessage,
+  encodeGossipLabelHeader,
+  readGossipLabelHeaderLength,
+  type GossipEnvelopeError,
 } from "./wrapping.ts"
 
 /**
@@ -24,18 +35,18 @@ import {
  * A message is compressed, then encrypted, then prefixed with the label (memberlist's cluster name). Only a request has the
  * label prefix, but encryption authenticates the label in both directions.
  */
-export type StreamDirection = "request" | "reply"
+export type GossipStreamDirection = "request" | "reply"
 
-export interface StreamEncodingOptions {
-  readonly direction: StreamDirection
+export interface GossipStreamEncodingOptions {
+  readonly direction: GossipStreamDirection
   readonly label: Uint8Array
   readonly encryption?: EncryptionParameters | undefined
 }
 
-export type StreamDecodeError =
-  | MessageError
-  | EnvelopeError
-  | EncryptionError
+export type GossipStreamDecodeError =
+  | GossipMessageDecodeError
+  | GossipEnvelopeError
+  | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
   | { readonly kind: "not-encrypted" }
@@ -43,18 +54,18 @@ export type StreamDecodeError =
   | { readonly kind: "too-many-pieces" }
 
 /** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
-export function encodeAndCompressStream(message: StreamMessage, shouldCompress: boolean): Uint8Array {
-  const plain = encodeStreamMessage(message)
-  return shouldCompress ? encodeCompressed(plain) : plain
+export function encodeAndCompressGossipStream(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
+  const plain = encodeGossipTcpMessage(message)
+  return shouldCompress ? compressGossipMessage(plain) : plain
 }
 
-/** Encrypts the result of `encodeAndCompressStream` if `options` has a key. A request also gets memberlist's label header. */
-export function encryptAndLabelStream(packed: Uint8Array, options: StreamEncodingOptions): Uint8Array {
+/** Encrypts the result of `encodeAndCompressGossipStream` if `options` has a key. A request also gets memberlist's label header. */
+export function encryptAndLabelGossipStream(packed: Uint8Array, options: GossipStreamEncodingOptions): Uint8Array {
   const { direction, label, encryption } = options
-  const header = direction === "request" ? encodeLabel(label) : new Uint8Array()
+  const header = direction === "request" ? encodeGossipLabelHeader(label) : new Uint8Array()
   if (!encryption) return Buffer.concat([header, packed])
   const frame = encodeFrameHeader(getEncryptedLength(packed.length, encryption.version))
-  return Buffer.concat([header, frame, encrypt(packed, encryption, Buffer.concat([frame, label]))])
+  return Buffer.concat([header, frame, encryptGossip(packed, encryption, Buffer.concat([frame, label]))])
 }
 
 function encodeFrameHeader(length: number): Uint8Array {
@@ -65,11 +76,11 @@ function encodeFrameHeader(length: number): Uint8Array {
 }
 
 /** Returns the error text to send to the other node before closing a gossip connection, or undefined if none is to be sent. */
-export const formatErrorReply = (error: StreamDecodeError): string | undefined => errorReplies[error.kind]
+export const formatGossipErrorReply = (error: GossipStreamDecodeError): string | undefined => errorReplies[error.kind]
 
 const decompressionFailed = "the gossip message cannot be decompressed"
 const decryptionFailed = "the gossip message cannot be decrypted"
-const errorReplies: Partial<Record<StreamDecodeError["kind"], string>> = {
+const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
   "encrypted-unexpectedly": "the gossip message is encrypted, but this node has no encryption key",
   "not-encrypted": "the gossip message is not encrypted, but this node requires encryption",
   "no-key-fits": "none of this node's keys can decrypt the gossip message",
@@ -95,11 +106,11 @@ const reparseAllowanceBytes = 64 << 10
 const headerBytes = 1024
 
 /** Decodes one gossip message from a TCP stream that arrives in chunks of any size. Never throws. */
-export class StreamDecoder {
-  readonly #security: PacketSecurity
-  readonly #direction: StreamDirection
-  readonly #limits: StreamLimits
-  readonly #progress = initialPushPullProgress()
+export class GossipStreamDecoder {
+  readonly #security: GossipDecryptionOptions
+  readonly #direction: GossipStreamDirection
+  readonly #limits: GossipStreamLimits
+  readonly #progress = createPushPullDecodeProgress()
   #buffer = new Uint8Array()
   #length = 0
   /** The number of bytes that must be buffered before decoding is tried again. */
@@ -107,9 +118,9 @@ export class StreamDecoder {
   #parsedBytes = 0
 
   constructor(
-    security: PacketSecurity,
-    direction: StreamDirection,
-    limits: StreamLimits = computeStreamLimits(maxRingSize),
+    security: GossipDecryptionOptions,
+    direction: GossipStreamDirection,
+    limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
   ) {
     this.#security = security
     this.#direction = direction
@@ -129,13 +140,13 @@ export class StreamDecoder {
   /**
    * Adds received bytes. Returns the message or an error, or undefined if more bytes are needed. Do not call it after a result.
    */
-  push(chunk: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
+  push(chunk: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     const result = this.#add(chunk) ?? this.#read()
     if (result !== undefined) this.#buffer = new Uint8Array()
     return result
   }
 
-  #add(chunk: Uint8Array): { ok: false; error: StreamDecodeError } | undefined {
+  #add(chunk: Uint8Array): { ok: false; error: GossipStreamDecodeError } | undefined {
     const length = this.#length + chunk.length
     if (length > this.#limits.bytes + headerBytes) return this.#rejectLength(length)
     if (length > this.#buffer.length) {
@@ -148,7 +159,7 @@ export class StreamDecoder {
     return undefined
   }
 
-  #read(): Result<StreamMessage, StreamDecodeError> | undefined {
+  #read(): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     if (this.#length < this.#need) return undefined
     this.#parsedBytes += this.#length - this.#progress.offset
     if (this.#parsedBytes > reparseAllowanceBytes + maxReparseFactor * this.#length)
@@ -157,13 +168,13 @@ export class StreamDecoder {
     return result ?? (this.#need > this.#limits.bytes + headerBytes ? this.#rejectLength(this.#need) : undefined)
   }
 
-  #rejectLength(actual: number): { ok: false; error: StreamDecodeError } {
+  #rejectLength(actual: number): { ok: false; error: GossipStreamDecodeError } {
     return err({ kind: "too-long", actual, limit: this.#limits.bytes })
   }
 
-  #decode(bytes: Uint8Array): Result<StreamMessage, StreamDecodeError> | undefined {
+  #decode(bytes: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     const { label, keys, acceptsPlaintext } = this.#security
-    const header = this.#direction === "request" ? readLabelHeaderLength(bytes) : ok(0)
+    const header = this.#direction === "request" ? readGossipLabelHeaderLength(bytes) : ok(0)
     if (!header.ok) return header
     if (header.value === undefined) return undefined
     if (this.#direction === "request") {
@@ -181,7 +192,7 @@ export class StreamDecoder {
     return undefined
   }
 
-  #decrypt(body: Uint8Array, headerLength: number): Result<StreamMessage, StreamDecodeError> | undefined {
+  #decrypt(body: Uint8Array, headerLength: number): Result<GossipTcpMessage, GossipStreamDecodeError> | undefined {
     const { label, keys, onKeyMatched } = this.#security
     if (keys.length === 0) return err({ kind: "encrypted-unexpectedly" })
     if (body.length < 5) return undefined
@@ -190,16 +201,16 @@ export class StreamDecoder {
     this.#need = headerLength + 5 + length
     if (body.length < 5 + length) return undefined
     const additional = Buffer.concat([body.subarray(0, 5), label])
-    const plain = decrypt(body.subarray(5, 5 + length), keys, additional, onKeyMatched)
+    const plain = decryptGossip(body.subarray(5, 5 + length), keys, additional, onKeyMatched)
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 
   /** Decompresses and decodes a message. Returns `truncated` only if more data from the stream can complete it. */
-  #inflate(body: Uint8Array): Result<StreamMessage, StreamDecodeError> {
-    if (body[0] !== memberlistMessageType.compress) return decodeStreamMessage(body, this.#limits, this.#progress)
-    const plain = decodeCompressed(body, this.#limits.bytes)
+  #inflate(body: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> {
+    if (body[0] !== memberlistMessageType.compress) return decodeGossipTcpMessage(body, this.#limits, this.#progress)
+    const plain = decompressGossipMessage(body, this.#limits.bytes)
     if (!plain.ok) return plain
-    const message = decodeStreamMessage(plain.value, this.#limits)
+    const message = decodeGossipTcpMessage(plain.value, this.#limits)
     return message.ok || message.error.kind !== "truncated" ? message : err({ kind: "lzw-truncated" })
   }
 }

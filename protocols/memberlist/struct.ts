@@ -10,31 +10,31 @@ interface Field<T> {
   readonly isOmitted?: (value: T) => boolean
 }
 
-export const uint8Field: Field<number> = createUnsignedField(0xff)
-export const uint16Field: Field<number> = createUnsignedField(0xffff)
-export const uint32Field: Field<number> = createUnsignedField(0xffff_ffff)
+export const uint8FieldCodec: Field<number> = createUnsignedField(0xff)
+export const uint16FieldCodec: Field<number> = createUnsignedField(0xffff)
+export const uint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
 /** The codec of a count field. Go declares it signed, but negative values are rejected, because they crash memberlist 0.5.1. */
-export const countField: Field<number> = {
+export const countFieldCodec: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),
 }
-export const boolField: Field<boolean> = {
+export const boolFieldCodec: Field<boolean> = {
   zero: false,
   read: (reader, name) => reader.boolean(name),
   write: (writer, value) => writer.boolean(value),
 }
-export const textField: Field<string> = {
+export const textFieldCodec: Field<string> = {
   zero: "",
   read: (reader, name) => reader.text(name),
   write: (writer, value) => writer.text(value),
 }
-export const bytesField: Field<Uint8Array | undefined> = {
+export const bytesFieldCodec: Field<Uint8Array | undefined> = {
   zero: undefined,
   read: (reader, name) => reader.raw(name),
   write: (writer, value) => writer.raw(value),
 }
-export const optionalField = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
+export const createOptionalFieldCodec = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
   ...field,
   isOmitted,
 })
@@ -52,14 +52,14 @@ function createUnsignedField(max: number): Field<number> {
  * as an array uses that order.
  */
 type Fields = Readonly<
-  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesField>
+  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesFieldCodec>
 >
 type Value<F> = F extends Field<infer T> ? T : never
 
 /** The decoded struct. A wire name such as `SeqNo` becomes `seqNo`. */
-export type DecodedStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
+export type DecodedMsgpackStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
-export interface Struct<T> {
+export interface MsgpackStructCodec<T> {
   /** Reads the struct. The result is valid only if the reader has no error afterwards. */
   read(reader: MsgpackReader): T
   write(writer: MsgpackWriter, value: T): void
@@ -71,7 +71,10 @@ interface Row {
   readonly field: Field<unknown>
 }
 
-export function defineStruct<F extends Fields>(structName: string, fields: F): Struct<DecodedStruct<F>> {
+export function defineMsgpackStruct<F extends Fields>(
+  structName: string,
+  fields: F,
+): MsgpackStructCodec<DecodedMsgpackStruct<F>> {
   const declared: Row[] = Object.entries(fields).map(([name, field]) => ({
     name,
     key: name.charAt(0).toLowerCase() + name.slice(1),
@@ -91,7 +94,7 @@ export function defineStruct<F extends Fields>(structName: string, fields: F): S
         if (row) body[row.key] = row.field.read(reader, `${structName} ${row.name}`)
         else reader.skip()
       }
-      return body as DecodedStruct<F>
+      return body as DecodedMsgpackStruct<F>
     },
     write(writer, value) {
       const body = value as Readonly<Record<string, unknown>>

@@ -4,9 +4,9 @@ import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
 import { memberlistMessageType } from "./numbers.ts"
-import { bytesField, defineStruct, uint8Field } from "./struct.ts"
+import { bytesFieldCodec, defineMsgpackStruct, uint8FieldCodec } from "./struct.ts"
 
-export type EnvelopeError =
+export type GossipEnvelopeError =
   | MsgpackError
   | LzwError
   | { readonly kind: "compound-truncated"; readonly actual: number }
@@ -16,7 +16,7 @@ export type EnvelopeError =
   | { readonly kind: "bad-label-header" }
 
 /** Encodes a compound message: count, lengths, then the messages. A single message is returned unchanged. */
-export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
+export function encodeCompoundMessage(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
   const writer = new MsgpackWriter()
@@ -32,7 +32,7 @@ export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, EnvelopeError> {
+export function decodeCompoundMessage(bytes: Uint8Array): Result<CompoundMessage, GossipEnvelopeError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -48,17 +48,17 @@ export function decodeCompound(bytes: Uint8Array): Result<CompoundMessage, Envel
   return ok({ parts, truncated: count - parts.length })
 }
 
-const compressed = defineStruct("compress", { Algo: uint8Field, Buf: bytesField })
+const compressed = defineMsgpackStruct("compress", { Algo: uint8FieldCodec, Buf: bytesFieldCodec })
 const LZW = 0
 
-export function encodeCompressed(message: Uint8Array): Uint8Array {
+export function compressGossipMessage(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.compress)
   compressed.write(writer, { algo: LZW, buf: lzwCompress(message) })
   return writer.finish()
 }
 
-export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8Array, EnvelopeError> {
+export function decompressGossipMessage(bytes: Uint8Array, limit: number): Result<Uint8Array, GossipEnvelopeError> {
   const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
   if (reader.error) return err(reader.error)
@@ -69,7 +69,7 @@ export function decodeCompressed(bytes: Uint8Array, limit: number): Result<Uint8
 }
 
 /** Prepends a CRC-32 (IEEE 802.3) to the message. */
-export function encodeWithChecksum(message: Uint8Array): Uint8Array {
+export function prependChecksum(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.hasCrc)
   writer.u32(crc32(message))
@@ -78,7 +78,7 @@ export function encodeWithChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Verifies and strips the checksum. Returns a message without one unchanged. */
-export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, EnvelopeError> {
+export function verifyAndStripChecksum(bytes: Uint8Array): Result<Uint8Array, GossipEnvelopeError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
@@ -87,13 +87,13 @@ export function decodeWithChecksum(bytes: Uint8Array): Result<Uint8Array, Envelo
 }
 
 /** Encodes the label header, which is empty for an empty label. A label has at most 255 bytes. */
-export function encodeLabel(label: Uint8Array): Uint8Array {
+export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }
 
 /** Returns the length of the label header: 0 if there is none, undefined if it is incomplete. */
-export function readLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, EnvelopeError> {
+export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipEnvelopeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -1,4 +1,4 @@
-import { encodeFrame, etherTypes } from "../ethernet/frame.ts"
+import { encodeEthernetFrame, etherTypes } from "../ethernet/frame.ts"
 import { type Ip, ipToBytes } from "../ip.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
 import { allNodesMulticast, toMulticastMac } from "./groups.ts"
@@ -19,7 +19,7 @@ export interface NeighborAdvertisement {
 const messageLength = 32
 
 /** Encodes a Neighbor Advertisement as a 72-byte IPv6 packet. */
-export function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
+export function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, solicited, override } = advertisement
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
@@ -42,17 +42,20 @@ export function encodeAdvertisement(advertisement: NeighborAdvertisement): Uint8
 }
 
 /** Encodes a Neighbor Advertisement in an Ethernet frame. */
-export const buildAdvertisementFrame = (destination: Uint8Array, advertisement: NeighborAdvertisement): Uint8Array =>
-  encodeFrame({
+export const buildNeighborAdvertisementFrame = (
+  destination: Uint8Array,
+  advertisement: NeighborAdvertisement,
+): Uint8Array =>
+  encodeEthernetFrame({
     destination,
     source: advertisement.targetMac,
     etherType: etherTypes.ipv6,
-    payload: encodeAdvertisement(advertisement),
+    payload: encodeNeighborAdvertisement(advertisement),
   })
 
 /** Encodes an unsolicited Neighbor Advertisement to all nodes, which updates their caches (RFC 4861 §7.2.6). */
-export const buildUnsolicitedFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
-  buildAdvertisementFrame(toMulticastMac(allNodesMulticast), {
+export const buildUnsolicitedAdvertisementFrame = (mac: Uint8Array, ip: Ip): Uint8Array =>
+  buildNeighborAdvertisementFrame(toMulticastMac(allNodesMulticast), {
     source: ip,
     destination: allNodesMulticast,
     target: ip,

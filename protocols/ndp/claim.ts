@@ -1,5 +1,5 @@
-import type { NeighborClaim } from "../ethernet/claim.ts"
-import { decodeFrame, encodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import type { IpMacBinding } from "../ethernet/claim.ts"
+import { decodeEthernetFrame, encodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { getIpFamily, type Ip, ipToBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
@@ -10,12 +10,12 @@ import {
   extractNdpMessage,
   readIpv6Address,
   findLinkLayerOption,
-  type SolicitationError,
+  type NdpDecodeError,
 } from "./solicitation.ts"
 
-export type NdpClaimError =
-  | SolicitationError
-  | TruncatedError
+export type NdpBindingDecodeError =
+  | NdpDecodeError
+  | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
   /** A multicast advertisement must not have the Solicited flag (RFC 4861 §7.1.2). */
   | { readonly kind: "solicited-multicast" }
@@ -24,8 +24,8 @@ export type NdpClaimError =
  * Decodes and validates a Neighbor Advertisement into target address and MAC (RFC 4861 §7.1.2). Without the Target
  * Link-Layer Address option, the frame's source is used. Never throws.
  */
-export function decodeAdvertisementClaim(bytes: Uint8Array): Result<NeighborClaim, NdpClaimError> {
-  const frame = decodeFrame(bytes)
+export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, NdpBindingDecodeError> {
+  const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value
   if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", actual: etherType })
@@ -82,7 +82,7 @@ export function buildSolicitationFrame(request: {
     message.set(request.nonce, nonceOffset + 2)
   }
   view.setUint16(headerLengthIpv6 + 2, computeIcmpv6Checksum(from, to, message))
-  return encodeFrame({
+  return encodeEthernetFrame({
     destination: request.to ?? toMulticastMac(group),
     source: request.mac,
     etherType: etherTypes.ipv6,

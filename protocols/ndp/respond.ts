@@ -1,13 +1,13 @@
-import { type ResponderTable, findDropReason } from "../ethernet/answers.ts"
-import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { type AnnouncedAddressLookup, findArpNdpDropReason } from "../ethernet/answers.ts"
+import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
-import { buildAdvertisementFrame, buildUnsolicitedFrame } from "./advertisement.ts"
-import { decodeSolicitation, type Solicitation, type SolicitationError } from "./solicitation.ts"
+import { buildNeighborAdvertisementFrame, buildUnsolicitedAdvertisementFrame } from "./advertisement.ts"
+import { decodeSolicitation, type NeighborSolicitation, type NdpDecodeError } from "./solicitation.ts"
 
 /** The reasons for not replying to a Neighbor Solicitation. */
-export type NdpDrop =
-  | { readonly reason: "malformed"; readonly error: SolicitationError | TruncatedError }
+export type NdpDropReason =
+  | { readonly reason: "malformed"; readonly error: NdpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The source is this interface's MAC. */
   | { readonly reason: "own-frame" }
@@ -19,7 +19,7 @@ export type NdpDrop =
   | { readonly reason: "announce-ip"; readonly target: Ip }
   | { readonly reason: "not-match-interface"; readonly target: Ip }
 
-export type NdpVerdict =
+export type NdpReplyDecision =
   | {
       readonly decision: "reply"
       readonly target: Ip
@@ -29,15 +29,15 @@ export type NdpVerdict =
       /** The encoded reply. It shares no memory with the request. */
       readonly frame: Uint8Array
     }
-  | ({ readonly decision: "drop" } & NdpDrop)
+  | ({ readonly decision: "drop" } & NdpDropReason)
 
 /**
  * Decides whether the interface with this MAC replies to a Neighbor Solicitation, and builds the reply (RFC 4861
  * §7.2.3, §7.2.4). Duplicate address detection is answered too. The source is the Service address, so that Neighbor
  * Unreachability Detection always sees the same peer. Never throws.
  */
-export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: ResponderTable): NdpVerdict {
-  const frame = decodeFrame(request)
+export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: AnnouncedAddressLookup): NdpReplyDecision {
+  const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
   if (etherType !== etherTypes.ipv6) return { decision: "drop", reason: "ether-type", actual: etherType }
@@ -55,14 +55,14 @@ export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: Resp
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const dropReason = findDropReason(answers, target)
+  const dropReason = findArpNdpDropReason(answers, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
 }
 
-function buildReplyFrame({ source, target }: Solicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
-  if (source === "::") return buildUnsolicitedFrame(mac, target)
-  return buildAdvertisementFrame(senderMac, {
+function buildReplyFrame({ source, target }: NeighborSolicitation, senderMac: Uint8Array, mac: Uint8Array): Uint8Array {
+  if (source === "::") return buildUnsolicitedAdvertisementFrame(mac, target)
+  return buildNeighborAdvertisementFrame(senderMac, {
     source: target,
     destination: source,
     target,

@@ -1,4 +1,4 @@
-import { ethernetHeaderLength, type TruncatedError } from "../ethernet/frame.ts"
+import { ethernetHeaderLength, type TruncatedInputError } from "../ethernet/frame.ts"
 import { getIpFamily, type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import { computeIcmpv6Checksum } from "./checksum.ts"
@@ -6,7 +6,7 @@ import { getSolicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
 
 /** A Neighbor Solicitation (RFC 4861 §4.3). `source` is `::` for duplicate address detection (RFC 4862 §5.4.2). */
-export interface Solicitation {
+export interface NeighborSolicitation {
   readonly source: Ip
   readonly destination: Ip
   readonly target: Ip
@@ -14,8 +14,8 @@ export interface Solicitation {
   readonly sourceLinkLayer: Uint8Array | undefined
 }
 
-export type SolicitationError =
-  | TruncatedError
+export type NdpDecodeError =
+  | TruncatedInputError
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "next-header"; readonly actual: number }
   | { readonly kind: "hop-limit"; readonly actual: number }
@@ -34,7 +34,7 @@ export const solicitationFixedLength = 24
 const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
-export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, SolicitationError> {
+export function decodeSolicitation(packet: Uint8Array): Result<NeighborSolicitation, NdpDecodeError> {
   const body = extractNdpMessage(packet, ndpMessageTypes.neighbourSolicitation)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
@@ -53,7 +53,7 @@ export function decodeSolicitation(packet: Uint8Array): Result<Solicitation, Sol
  * Returns the solicitation or advertisement in an IPv6 packet, after the checks that both have in common: hop limit,
  * type, code, length and checksum (RFC 4861 §7.1.1, §7.1.2).
  */
-export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, SolicitationError> {
+export function extractNdpMessage(packet: Uint8Array, expectedType: number): Result<Uint8Array, NdpDecodeError> {
   if (packet.length < headerLengthIpv6) return err({ kind: "truncated", need: headerLengthIpv6, actual: packet.length })
   const view = new DataView(packet.buffer, packet.byteOffset, packet.byteLength)
   const version = view.getUint8(0) >> 4
@@ -75,14 +75,11 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
 }
 
 /** Returns true if a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `buildSolicitationFrame` puts it. */
-export const carriesNonce = (frame: Uint8Array): boolean =>
+export const hasNdpNonceOption = (frame: Uint8Array): boolean =>
   frame[ethernetHeaderLength + headerLengthIpv6 + solicitationFixedLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
-export function findLinkLayerOption(
-  bytes: Uint8Array,
-  type: number,
-): Result<Uint8Array | undefined, SolicitationError> {
+export function findLinkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, NdpDecodeError> {
   let found: Uint8Array | undefined
   for (let at = 0; at < bytes.length; ) {
     const length = (bytes[at + 1] ?? 0) * 8
@@ -93,7 +90,7 @@ export function findLinkLayerOption(
   return ok(found)
 }
 
-function validate(solicitation: Solicitation): Result<Solicitation, SolicitationError> {
+function validate(solicitation: NeighborSolicitation): Result<NeighborSolicitation, NdpDecodeError> {
   const { source, destination, target, sourceLinkLayer } = solicitation
   for (const address of [source, destination, target]) {
     if (getIpFamily(address) === "ipv4") return err({ kind: "ipv4-mapped", address })

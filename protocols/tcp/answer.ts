@@ -1,13 +1,13 @@
-import { decodeFrame, etherTypes, type TruncatedError } from "../ethernet/frame.ts"
+import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../ethernet/frame.ts"
 import { type Ip, ipFromBytes } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { tcpFlagBits, protocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
+import { tcpFlagBits, ipProtocolNumbers, type TcpSegment, tcpHeaderLength } from "./packet.ts"
 
 /** The addresses and ports of a packet. */
 export type TcpFlow = Pick<TcpSegment, "source" | "destination" | "sourcePort" | "destinationPort">
 
 /** The response to a packet that tests a TCP or UDP port: a TCP segment or an ICMP error. */
-export type ProbeResponse =
+export type PortProbeResponse =
   | {
       readonly kind: "segment"
       readonly segment: TcpSegment
@@ -23,8 +23,8 @@ export type ProbeResponse =
       readonly isUdp?: true
     }
 
-export type ProbeResponseError =
-  | TruncatedError
+export type PortProbeDecodeError =
+  | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "ip-version"; readonly actual: number }
   | { readonly kind: "header-length"; readonly actual: number }
@@ -41,8 +41,8 @@ interface Packet {
 }
 
 /** Decodes a frame with a TCP segment, or with an ICMP error about a TCP or UDP packet. Never throws. */
-export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, ProbeResponseError> {
-  const frame = decodeFrame(bytes)
+export function decodePortProbeResponse(bytes: Uint8Array): Result<PortProbeResponse, PortProbeDecodeError> {
+  const frame = decodeEthernetFrame(bytes)
   if (!frame.ok) return frame
   const { etherType, source: mac, payload } = frame.value
   if (etherType !== etherTypes.ipv4 && etherType !== etherTypes.ipv6)
@@ -50,9 +50,9 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
   const packet = decodePacket(payload)
   if (!packet.ok) return packet
   const { protocol, payload: content, source, destination } = packet.value
-  if (protocol === protocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
-  if (protocol === protocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
-  if (protocol !== protocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
+  if (protocol === ipProtocolNumbers.icmp) return decodeIcmp(packet.value, reasonsIpv4)
+  if (protocol === ipProtocolNumbers.icmpv6) return decodeIcmp(packet.value, reasonsIpv6)
+  if (protocol !== ipProtocolNumbers.tcp) return err({ kind: "protocol", actual: protocol })
   if (content.length < tcpHeaderLength) {
     return err({ kind: "truncated", need: tcpHeaderLength, actual: content.length })
   }
@@ -72,7 +72,7 @@ export function decodeProbeResponse(bytes: Uint8Array): Result<ProbeResponse, Pr
   return ok({ kind: "segment", segment, mac })
 }
 
-function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
+function decodePacket(bytes: Uint8Array): Result<Packet, PortProbeDecodeError> {
   const version = (bytes[0] ?? 0) >> 4
   if (version === 6) {
     if (bytes.length < 40) return err({ kind: "truncated", need: 40, actual: bytes.length })
@@ -91,7 +91,7 @@ function decodePacket(bytes: Uint8Array): Result<Packet, ProbeResponseError> {
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
 /** The descriptions of those ICMP errors that callers need to recognize. */
-export const icmpReasons = {
+export const icmpErrorTexts = {
   noRoute: "no route to the network",
   portClosed: "the port is closed",
   prohibited: "forbidden by a firewall",
@@ -104,30 +104,33 @@ export const icmpReasons = {
 type Reasons = Readonly<Record<number, { readonly other: string; readonly [code: number]: string }>>
 const reasonsIpv4: Reasons = {
   3: {
-    0: icmpReasons.noRoute,
+    0: icmpErrorTexts.noRoute,
     1: "the host does not answer",
     2: "protocol unreachable",
-    3: icmpReasons.portClosed,
-    9: icmpReasons.prohibited,
-    10: icmpReasons.prohibited,
-    13: icmpReasons.prohibited,
+    3: icmpErrorTexts.portClosed,
+    9: icmpErrorTexts.prohibited,
+    10: icmpErrorTexts.prohibited,
+    13: icmpErrorTexts.prohibited,
     other: "the destination is unreachable",
   },
   11: { other: "the TTL expired in transit" },
 }
 const reasonsIpv6: Reasons = {
   1: {
-    0: icmpReasons.noRoute,
-    1: icmpReasons.prohibited,
+    0: icmpErrorTexts.noRoute,
+    1: icmpErrorTexts.prohibited,
     3: "the host does not answer",
-    4: icmpReasons.portClosed,
+    4: icmpErrorTexts.portClosed,
     other: "the destination is unreachable",
   },
   3: { other: "the TTL expired in transit" },
 }
 
 /** Decodes an ICMP error: an 8-byte header, then the start of the original packet (RFC 792, RFC 4443 §3). */
-function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<ProbeResponse, ProbeResponseError> {
+function decodeIcmp(
+  { source: by, payload }: Packet,
+  reasons: Reasons,
+): Result<PortProbeResponse, PortProbeDecodeError> {
   if (payload.length < 8) return err({ kind: "truncated", need: 8, actual: payload.length })
   const [type = 0, code = 0] = payload
   const known = reasons[type]
@@ -135,8 +138,8 @@ function decodeIcmp({ source: by, payload }: Packet, reasons: Reasons): Result<P
   const original = decodePacket(payload.subarray(8))
   if (!original.ok) return original
   const { source, destination, protocol, payload: transportHeader } = original.value
-  const isUdp = protocol === protocolNumbers.udp
-  if (protocol !== protocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
+  const isUdp = protocol === ipProtocolNumbers.udp
+  if (protocol !== ipProtocolNumbers.tcp && !isUdp) return err({ kind: "protocol", actual: protocol })
   if (transportHeader.length < 4) return err({ kind: "truncated", need: 4, actual: transportHeader.length })
   const view = new DataView(transportHeader.buffer, transportHeader.byteOffset, transportHeader.byteLength)
   const flow = { source, destination, sourcePort: view.getUint16(0), destinationPort: view.getUint16(2) }

@@ -1,8 +1,8 @@
-import { type SimulatedFabric, type SimulatedHost, toNetworkFailure, getWildcardAddress } from "./network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, toNetworkFailure, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { SimulatedSegments } from "./segment.ts"
+import type { SimulatedEthernetSegments } from "./segment.ts"
 import type {
-  DatagramBinding,
+  DatagramBindOptions,
   DatagramHandlers,
   DatagramSocketApi,
   DatagramSocket,
@@ -13,17 +13,17 @@ import type {
 interface Socket {
   readonly host: SimulatedHost
   readonly process: SimulatedProcess
-  readonly at: DatagramBinding
+  readonly at: DatagramBindOptions
   readonly on: DatagramHandlers
 }
 
 /** Simulates `DatagramSocketApi`. Hosts are one hop apart, so the TTL does not change. */
-export class SimulatedDatagrams {
-  readonly #fabric: SimulatedFabric
-  readonly #segments: SimulatedSegments
+export class SimulatedDatagramSockets {
+  readonly #fabric: SimulatedNetworkTopology
+  readonly #segments: SimulatedEthernetSegments
   readonly #sockets = new Map<string, Socket>()
 
-  constructor(fabric: SimulatedFabric, segments: SimulatedSegments) {
+  constructor(fabric: SimulatedNetworkTopology, segments: SimulatedEthernetSegments) {
     this.#fabric = fabric
     this.#segments = segments
   }

@@ -25,7 +25,7 @@ export interface SimulatedHost {
 export type TrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
-export interface NetworkControl {
+export interface SimulatedFaultControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: TrafficKind): void
   /** Ends the matching partitions, or all of them if no host is named. */
@@ -48,7 +48,7 @@ export interface NetworkControl {
 }
 
 /** The simulated hosts and the reachability between them. */
-export class SimulatedFabric {
+export class SimulatedNetworkTopology {
   readonly schedule: SimulationScheduler
   readonly hosts = new Map<string, SimulatedHost>()
   conditions: NetworkConditions
@@ -158,12 +158,12 @@ export const toNetworkFailure = (code: string, message: string) => err<NetworkEr
 export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
 
 /** The bound ports of one protocol on all hosts. A port is free again when its process has died. */
-export class PortTable<Handlers> {
-  readonly #fabric: SimulatedFabric
+export class BoundPortTable<Handlers> {
+  readonly #fabric: SimulatedNetworkTopology
   readonly #protocol: "TCP" | "UDP"
   readonly #sockets = new Map<string, BoundPort<Handlers>>()
 
-  constructor(fabric: SimulatedFabric, protocol: "TCP" | "UDP") {
+  constructor(fabric: SimulatedNetworkTopology, protocol: "TCP" | "UDP") {
     this.#fabric = fabric
     this.#protocol = protocol
   }

@@ -1,5 +1,5 @@
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
-import type { Cancel, Random } from "../environment.ts"
+import type { CancelFunction, RandomNumberSource } from "../environment.ts"
 
 /** A process on a simulated host. Its callbacks are delayed while it is paused, and discarded when it dies. */
 export interface SimulatedProcess {
@@ -30,7 +30,7 @@ const stepsPerRound = 32
  * the clock jumps to the next timer. Promise callbacks run between steps.
  */
 export class SimulationScheduler {
-  readonly random: Random
+  readonly random: RandomNumberSource
   readonly trace: string[] = []
   nowMs = 0
   steps = 0
@@ -45,7 +45,7 @@ export class SimulationScheduler {
     this.random = createSeededRandom(seed)
   }
 
-  defer(process: SimulatedProcess | undefined, label: string, run: () => void): Cancel {
+  defer(process: SimulatedProcess | undefined, label: string, run: () => void): CancelFunction {
     const task: Task = { process, label, atMs: this.nowMs, run }
     this.#runnable.push(task)
     return () => {
@@ -53,7 +53,7 @@ export class SimulationScheduler {
     }
   }
 
-  after(process: SimulatedProcess | undefined, delayMs: number, label: string, run: () => void): Cancel {
+  after(process: SimulatedProcess | undefined, delayMs: number, label: string, run: () => void): CancelFunction {
     const task: Task = { process, label, atMs: this.nowMs + Math.max(0, delayMs), run }
     let [low, high] = [0, this.#timers.length]
     while (low < high) {
@@ -160,7 +160,7 @@ export class SimulationScheduler {
   }
 }
 
-function createSeededRandom(seed: number): Random {
+function createSeededRandom(seed: number): RandomNumberSource {
   const generator = xoroshiro128plus(seed)
   // Discard the first values, which are similar for similar seeds.
   for (let skip = 0; skip < 32; skip++) generator.next()

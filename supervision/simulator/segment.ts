@@ -1,7 +1,13 @@
 import { isIPv6 } from "node:net"
-import { type SimulatedFabric, type SimulatedHost, toNetworkFailure } from "./network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, toNetworkFailure } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { Cancel, NetworkInterface, PacketFilter, PacketHandlers, PacketSocketApi } from "../environment.ts"
+import type {
+  CancelFunction,
+  NetworkInterface,
+  PacketFilter,
+  PacketSocketHandlers,
+  PacketSocketApi,
+} from "../environment.ts"
 
 export interface SimulatedInterface {
   readonly name: string
@@ -26,19 +32,19 @@ interface Socket {
   readonly nic: Nic
   readonly process: SimulatedProcess
   readonly filter: PacketFilter["frames"]
-  readonly on: PacketHandlers
+  readonly on: PacketSocketHandlers
   readonly groups: Set<string>
 }
 
 /** Simulates Ethernet segments. A frame reaches every interface that it is addressed to, except the sender. */
-export class SimulatedSegments {
-  readonly #fabric: SimulatedFabric
+export class SimulatedEthernetSegments {
+  readonly #fabric: SimulatedNetworkTopology
   readonly #nics = new Map<string, Nic[]>()
   readonly #sockets = new Set<Socket>()
   readonly #watchers = new Map<string, Set<() => void>>()
   #macs = 0
 
-  constructor(fabric: SimulatedFabric) {
+  constructor(fabric: SimulatedNetworkTopology) {
     this.#fabric = fabric
   }
 
@@ -137,7 +143,7 @@ export class SimulatedSegments {
     for (const nics of this.#nics.values()) for (const nic of nics) if (nic.addresses.includes(address)) yield nic
   }
 
-  #watch(host: string, changed: () => void): Cancel {
+  #watch(host: string, changed: () => void): CancelFunction {
     const watchers = this.#watchers.get(host) ?? new Set()
     this.#watchers.set(host, watchers)
     watchers.add(changed)

@@ -1,6 +1,13 @@
-import { type SimulatedFabric, type SimulatedHost, PortTable, getWildcardAddress } from "./network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, BoundPortTable, getWildcardAddress } from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
-import type { Endpoint, ListenHandlers, Network, NetworkError, TcpConnection, TcpHandlers } from "../environment.ts"
+import type {
+  Endpoint,
+  TcpListenerHandlers,
+  SocketApi,
+  NetworkError,
+  TcpConnection,
+  TcpHandlers,
+} from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 const retryMs = 200
@@ -9,22 +16,22 @@ const giveUpMs = 60_000
 
 /** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
-  readonly #fabric: SimulatedFabric
-  readonly #listeners: PortTable<ListenHandlers>
+  readonly #fabric: SimulatedNetworkTopology
+  readonly #listeners: BoundPortTable<TcpListenerHandlers>
 
-  constructor(fabric: SimulatedFabric) {
+  constructor(fabric: SimulatedNetworkTopology) {
     this.#fabric = fabric
-    this.#listeners = new PortTable(fabric, "TCP")
+    this.#listeners = new BoundPortTable(fabric, "TCP")
   }
 
-  listen(host: SimulatedHost): Network["listenTcp"] {
+  listen(host: SimulatedHost): SocketApi["listenTcp"] {
     return (at, on) => {
       const bound = this.#listeners.bind(host, at, on)
       return Promise.resolve(bound.ok ? ok({ local: bound.value.local, close: bound.value.close }) : bound)
     }
   }
 
-  connect(host: SimulatedHost): Network["connectTcp"] {
+  connect(host: SimulatedHost): SocketApi["connectTcp"] {
     return (to, on) => {
       const source = this.#fabric.selectSource(host, to.sourceAddress ?? getWildcardAddress(to.address))
       const local = { address: source ?? "", port: host.nextPort++ }
@@ -95,14 +102,14 @@ class Side implements TcpConnection {
   peer: Side | undefined
   cancelConnectTimeout: (() => void) | undefined
   isClosed = false
-  readonly #fabric: SimulatedFabric
+  readonly #fabric: SimulatedNetworkTopology
   #isOpen = false
   #hasEnded = false
   #hasPeerEnded = false
   readonly #out: Segment[] = []
   #isSending = false
 
-  constructor(fabric: SimulatedFabric, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
+  constructor(fabric: SimulatedNetworkTopology, host: SimulatedHost, local: Endpoint, remote: Endpoint) {
     this.#fabric = fabric
     this.host = host
     this.process = host.process
@@ -206,6 +213,6 @@ class Side implements TcpConnection {
   }
 }
 
-function isDelivered(fabric: SimulatedFabric, from: SimulatedHost, to: SimulatedHost): boolean {
+function isDelivered(fabric: SimulatedNetworkTopology, from: SimulatedHost, to: SimulatedHost): boolean {
   return fabric.reaches(from, to, "sockets") && !fabric.shouldDrop(from, to)
 }

@@ -1,18 +1,18 @@
-import { type SimulatedFabric, type SimulatedHost, PortTable } from "./network.ts"
-import type { Endpoint, Network, UdpHandlers } from "../environment.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, BoundPortTable } from "./network.ts"
+import type { Endpoint, SocketApi, UdpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 /** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */
 export class SimulatedUdp {
-  readonly #fabric: SimulatedFabric
-  readonly #ports: PortTable<UdpHandlers>
+  readonly #fabric: SimulatedNetworkTopology
+  readonly #ports: BoundPortTable<UdpHandlers>
 
-  constructor(fabric: SimulatedFabric) {
+  constructor(fabric: SimulatedNetworkTopology) {
     this.#fabric = fabric
-    this.#ports = new PortTable(fabric, "UDP")
+    this.#ports = new BoundPortTable(fabric, "UDP")
   }
 
-  open(host: SimulatedHost): Network["openUdp"] {
+  open(host: SimulatedHost): SocketApi["openUdp"] {
     return (at, on) => {
       const bound = this.#ports.bind(host, at, on)
       if (!bound.ok) return Promise.resolve(bound)

@@ -1,7 +1,7 @@
 // `troupe diagnose` with a VLAN on which the nodes have no address, and with a BGP session in a VRF.
 import fs from "node:fs"
 import test from "ava"
-import { addService, waitForSpeakersToAgree } from "../../lab/actions.ts"
+import { addService, waitForGossipConvergence } from "../../lab/actions.ts"
 import { type Lab, startLab } from "../../lab/lab.ts"
 import { createLabLayout as layoutOf, nodeAsn, routerAsn } from "../../lab/layout.ts"
 import { pollUntil } from "../../lab/wait.ts"
@@ -17,7 +17,7 @@ let lab: Lab
 test.before(async () => {
   lab = await startLab(layout, { report: () => {} })
   await shell(layout.switch, "modprobe -a 8021q vrf")
-  await waitForSpeakersToAgree(lab)
+  await waitForGossipConvergence(lab)
 })
 test.after.always(() => lab?.stop())
 

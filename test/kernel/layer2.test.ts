@@ -2,9 +2,9 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
-import { addDualStackService, waitForSpeakersToAgree } from "../../lab/actions.ts"
-import { getNodeHost, type Lab, startLab } from "../../lab/lab.ts"
-import { type Host, createLabLayout as layoutOf } from "../../lab/layout.ts"
+import { addDualStackService, waitForGossipConvergence } from "../../lab/actions.ts"
+import { getLabNode, type Lab, startLab } from "../../lab/lab.ts"
+import { type LabHost, createLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
 import { buildLayer2Pool } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
@@ -20,7 +20,7 @@ const announcementsMs = 6_000
 interface Service {
   readonly ips: readonly string[]
   /** The elected node while all nodes are healthy. */
-  readonly leader: Host
+  readonly leader: LabHost
 }
 let lab: Lab
 let web: Service
@@ -34,7 +34,7 @@ test.before(async () => {
       [`net.${family}.neigh.eth0.delay_first_probe_time`]: 5,
       [`net.${family}.neigh.eth0.retrans_time_ms`]: 1_000,
     })
-  await waitForSpeakersToAgree(lab)
+  await waitForGossipConvergence(lab)
   web = await addService("web", ["192.0.2.200/32", "2001:db8:1::200/128"], "eth0")
 })
 test.after.always(() => lab?.stop())
@@ -53,7 +53,7 @@ async function addService(name: string, pool: readonly string[], device: string)
   const leader = await pollUntil(`an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),
   )
-  return { ips: [ipv4, ipv6], leader: getNodeHost(layout, leader) }
+  return { ips: [ipv4, ipv6], leader: getLabNode(layout, leader) }
 }
 
 /** Waits until the client's cache points to the leader, without flushing it. */
@@ -63,7 +63,7 @@ function awaitLeader({ ips, leader }: Service, timeoutMs: number): Promise<boole
 }
 
 async function awaitSteadyState(service: Service): Promise<void> {
-  await waitForSpeakersToAgree(lab)
+  await waitForGossipConvergence(lab)
   await awaitLeader(service, 60_000)
   await sleep(announcementsMs)
 }

@@ -1,8 +1,8 @@
-import type { Host, LabLayout } from "../../lab/layout.ts"
+import type { LabHost, LabLayout } from "../../lab/layout.ts"
 import { runIpBatch, runProgram } from "../../lab/run.ts"
 
 /** Runs a shell script in the network namespace of `host` and returns its output. @throws if a command fails. */
-export async function shell(host: Host, script: string): Promise<string> {
+export async function shell(host: LabHost, script: string): Promise<string> {
   const result = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", script], { timeoutMs: 60_000 })
   if (result.code !== 0) throw new Error(`${host.name}: ${script}: ${result.error}`)
   return result.out.trim()
@@ -39,7 +39,7 @@ export async function bondNodes(layout: LabLayout, options: string): Promise<voi
 /** Unplugs or plugs in cables of a bonded node at the switch. */
 export function setCables(
   layout: LabLayout,
-  node: Host,
+  node: LabHost,
   names: readonly string[],
   state: "up" | "down",
 ): Promise<void> {
@@ -67,7 +67,7 @@ export async function addVlan(layout: LabLayout): Promise<void> {
 }
 
 /** Sets `eth0.100` up and adds the routes to the client, which the kernel removes when the link goes down. */
-export function raiseVlan(node: Host): Promise<void> {
+export function raiseVlan(node: LabHost): Promise<void> {
   return runIpBatch(node.namespace, [
     "link set eth0.100 up",
     "route add 203.0.113.128/25 dev eth0.100",

@@ -1,20 +1,20 @@
 import type {
   ServiceReport,
   ClusterApi,
-  ClusterHandlers,
-  ConfigurationReport,
+  ClusterWatchHandlers,
+  ConfigurationStateReport,
   DesiredServiceConditions,
   DesiredServiceStatuses,
-  DesiredSessionStates,
+  DesiredBgpSessionStates,
   ReceivedServiceReport,
   ReceivedSilentNodeReport,
-  NodeEvent,
+  KubernetesNodeEvent,
   PoolStatus,
-  ServiceEvent,
+  KubernetesServiceEvent,
   ServiceStatusWrite,
   SilentNodeReport,
-  WatchSelection,
-  WriteOutcome,
+  WatchedResourceSelection,
+  ServiceStatusWriteResult,
 } from "../../config/cluster-api.ts"
 import type {
   ConfigurationFacts,
@@ -38,17 +38,17 @@ export class MemoryClusterApi implements ClusterApi {
   speakerPods: readonly SpeakerPodFacts[] = []
 
   /** All attempted status writes, in order. */
-  readonly writes: (ServiceStatusWrite & { readonly outcome: WriteOutcome["kind"] })[] = []
-  readonly events: ServiceEvent[] = []
-  readonly nodeEvents: NodeEvent[] = []
+  readonly writes: (ServiceStatusWrite & { readonly outcome: ServiceStatusWriteResult["kind"] })[] = []
+  readonly events: KubernetesServiceEvent[] = []
+  readonly nodeEvents: KubernetesNodeEvent[] = []
   /** The latest desired state of each object. */
   readonly poolStatuses = new Map<string, PoolStatus>()
-  readonly configurationReports = new Map<string, ConfigurationReport>()
+  readonly configurationReports = new Map<string, ConfigurationStateReport>()
   readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
   /** Every desired set of Service statuses, oldest first. */
   readonly serviceStatusSets: DesiredServiceStatuses[] = []
   /** Every desired set of session states, oldest first. */
-  readonly sessionStateSets: DesiredSessionStates[] = []
+  readonly sessionStateSets: DesiredBgpSessionStates[] = []
   /** Every desired set of conditions, oldest first. Each is applied immediately. */
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
@@ -62,8 +62,9 @@ export class MemoryClusterApi implements ClusterApi {
   /** The time at which each node's kubelet renewed its Lease. */
   readonly kubeletLeases = new Map<string, string>()
   /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
-  beforeWrite: (write: ServiceStatusWrite) => WriteOutcome | undefined | Promise<WriteOutcome | undefined> = () =>
-    undefined
+  beforeWrite: (
+    write: ServiceStatusWrite,
+  ) => ServiceStatusWriteResult | undefined | Promise<ServiceStatusWriteResult | undefined> = () => undefined
   /** Can delay the response to a write, so that the watch event arrives first. */
   beforeAnswer: () => void | Promise<void> = () => {}
   /** Sees every change of a Service, as soon as it is made. */
@@ -128,7 +129,7 @@ export class MemoryClusterApi implements ClusterApi {
     }
   }
 
-  watch(wanted: WatchSelection, handlers: ClusterHandlers): { stop(): void } {
+  watch(wanted: WatchedResourceSelection, handlers: ClusterWatchHandlers): { stop(): void } {
     const all = [
       ...[...this.nodes.keys()].map((name) => `node ${name}`),
       "configuration",
@@ -144,7 +145,7 @@ export class MemoryClusterApi implements ClusterApi {
     return { stop: () => void this.#watchers.delete(watcher) }
   }
 
-  async writeServiceStatus(write: ServiceStatusWrite): Promise<WriteOutcome> {
+  async writeServiceStatus(write: ServiceStatusWrite): Promise<ServiceStatusWriteResult> {
     const early = await this.beforeWrite(write)
     const outcome = early ?? this.#write(write)
     this.writes.push({ ...write, outcome: outcome.kind })
@@ -152,11 +153,11 @@ export class MemoryClusterApi implements ClusterApi {
     return outcome
   }
 
-  recordNodeEvent(event: NodeEvent): void {
+  recordNodeEvent(event: KubernetesNodeEvent): void {
     this.nodeEvents.push(event)
   }
 
-  recordEvent(event: ServiceEvent): void {
+  recordEvent(event: KubernetesServiceEvent): void {
     this.events.push(event)
   }
 
@@ -165,7 +166,7 @@ export class MemoryClusterApi implements ClusterApi {
   }
 
   /** By `controller`, `speaker-<node>`, or `frr-<node>`. */
-  reportConfiguration(report: ConfigurationReport): void {
+  reportConfiguration(report: ConfigurationStateReport): void {
     const { component, nodeName, source = component } = report
     this.configurationReports.set(component === "speaker" ? `${source}-${nodeName}` : component, report)
   }
@@ -179,7 +180,7 @@ export class MemoryClusterApi implements ClusterApi {
     this.serviceStatusSets.push(desired)
   }
 
-  setDesiredSessionStates(desired: DesiredSessionStates): void {
+  setDesiredSessionStates(desired: DesiredBgpSessionStates): void {
     this.sessionStateSets.push(desired)
   }
 
@@ -215,7 +216,14 @@ export class MemoryClusterApi implements ClusterApi {
     for (const desired of [this.poolStatuses, this.configurationReports, this.serviceStatuses]) desired.clear()
   }
 
-  #write({ key, uid, resourceVersion, ingress, annotations, conditions }: ServiceStatusWrite): WriteOutcome {
+  #write({
+    key,
+    uid,
+    resourceVersion,
+    ingress,
+    annotations,
+    conditions,
+  }: ServiceStatusWrite): ServiceStatusWriteResult {
     if (!this.#connected) return { kind: "failed", message: "connect ECONNREFUSED" }
     const service = this.services.get(key)
     if (service === undefined || service.uid !== uid) return { kind: "gone" }
@@ -265,7 +273,7 @@ export class MemoryClusterApi implements ClusterApi {
     watcher.handlers.synced()
   }
 
-  #configurationFor({ passwordSecrets }: WatchSelection): ConfigurationFacts {
+  #configurationFor({ passwordSecrets }: WatchedResourceSelection): ConfigurationFacts {
     const { passwordSecrets: secrets, ...others } = this.configuration
     const nodes = this.nodes.size > 0 ? [...this.nodes.values()] : others.nodes
     return { ...others, nodes, ...(passwordSecrets && { passwordSecrets: secrets ?? [] }) }
@@ -293,8 +301,8 @@ function merged<T>(present: Readonly<Record<string, T>>, wanted: Readonly<Record
 }
 
 interface Watcher {
-  readonly wanted: WatchSelection
-  readonly handlers: ClusterHandlers
+  readonly wanted: WatchedResourceSelection
+  readonly handlers: ClusterWatchHandlers
   readonly dirty: Set<string>
   synced: boolean
   scheduled: boolean

@@ -1,12 +1,16 @@
-import type { AllocationTable, AllocationRequest, PoolResponse } from "../../decisions/allocation/allocation-table.ts"
-import type { SharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
+import type {
+  AllocationTable,
+  AllocationRequest,
+  PoolAllocationResponse,
+} from "../../decisions/allocation/allocation-table.ts"
+import type { AddressSharingConstraints } from "../../decisions/allocation/pool-allocator.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import { type Family, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
+import { type IpFamily, getIpFamily, type Ip, ipFromNumber } from "../../protocols/ip.ts"
 
 interface Entry {
   readonly pool: string
-  readonly terms: SharingConstraints
+  readonly terms: AddressSharingConstraints
   readonly addresses: readonly Ip[]
 }
 
@@ -18,13 +22,13 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     this.pools = pools
   }
 
-  handle(request: AllocationRequest): PoolResponse {
+  handle(request: AllocationRequest): PoolAllocationResponse {
     if (request.kind === "release") {
       this.#forget(request.key)
       return { ok: true, value: [] }
     }
     const { pool: name, terms } = request
-    const refused: PoolResponse = { ok: false, error: { kind: "none-available" } }
+    const refused: PoolAllocationResponse = { ok: false, error: { kind: "none-available" } }
     const pool = this.pools.get(name)
     if (pool === undefined) return refused
     const addresses =
@@ -54,7 +58,7 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     return this.#walk(pool, getIpFamily(ip)).includes(ip)
   }
 
-  may(terms: SharingConstraints, ip: Ip): boolean {
+  may(terms: AddressSharingConstraints, ip: Ip): boolean {
     const others = this.entries.filter((e) => e.terms.key !== terms.key && e.addresses.includes(ip))
     return others.every(
       ({ terms: other }) =>
@@ -65,13 +69,13 @@ export class ReferenceTable implements Pick<AllocationTable, "pools" | "handle">
     )
   }
 
-  #first(pool: Pool, terms: SharingConstraints, family: Family): Ip[] {
+  #first(pool: Pool, terms: AddressSharingConstraints, family: IpFamily): Ip[] {
     return this.#walk(pool, family)
       .filter((ip) => this.may(terms, ip))
       .slice(0, 1)
   }
 
-  #walk(pool: Pool, family: Family): Ip[] {
+  #walk(pool: Pool, family: IpFamily): Ip[] {
     const all: Ip[] = []
     for (const block of pool.blocks) {
       if (block.family !== family) continue

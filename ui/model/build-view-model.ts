@@ -1,11 +1,11 @@
 import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
-import { poolAnnotation } from "../../decisions/allocation/request.ts"
-import { describeIneligibleReason, findIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
+import { describeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { createObjectSet, type ObjectSet } from "../../admin/manifests/objects.ts"
-import { type ReportedAnnouncements, readReportedStatus } from "../../admin/manifests/reported-status.ts"
-import { isSessionUp, parseSessionState } from "../../admin/status/session-states.ts"
+import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import { type ReportedAnnouncements, readSpeakerReportedStatus } from "../../admin/manifests/reported-status.ts"
+import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
@@ -14,9 +14,16 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Layer2Announcer } from "./takeovers.ts"
-import type { ViewModel, NodeModel, PoolModel, RouterModel, ServiceModel, SessionModel } from "./view-model.ts"
+import type {
+  ClusterViewModel,
+  NodeViewModel,
+  PoolViewModel,
+  BgpRouterViewModel,
+  ServiceViewModel,
+  BgpSessionViewModel,
+} from "./view-model.ts"
 import { buildPoolModels } from "./pools.ts"
-import { assessHealth } from "./health.ts"
+import { assessClusterHealth } from "./health.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
@@ -42,7 +49,7 @@ export interface ViewModelOptions {
  * Builds the view model from the cluster's objects. For unchanged Services and pools, it reuses the objects of the previous
  * call.
  */
-export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): ViewModel {
+export function buildViewModel(objects: KubernetesObjectMap, options: ViewModelOptions): ClusterViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const listKind = (kind: string) => kinds.get(kind) ?? []
@@ -53,11 +60,11 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     ...Object.values(configurationCollections(installNamespace)).map(({ kind }) => kind),
   ]
   const configuration = configurationKinds.flatMap(listKind)
-  const facts = buildClusterFacts(createObjectSet(configuration, installNamespace), installNamespace)
+  const facts = buildClusterFacts(createKubernetesObjectMap(configuration, installNamespace), installNamespace)
   const silent = findSilentNodes(listKind("SilentNodeReport"), atMs)
   const isMissing = (kind: string) => readErrors.has(kind) && listKind(kind).length === 0
   const speakers = getReadinessByNode(listKind("Pod"), "speaker")
-  const getSpeakerState = (node: string): NodeModel["speaker"] => {
+  const getSpeakerState = (node: string): NodeViewModel["speaker"] => {
     if (!speakers.has(node)) return isMissing("Pod") ? "not-known" : "none"
     return silent.has(node) ? "silent" : speakers.get(node) === true ? "ready" : "not-ready"
   }
@@ -68,7 +75,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
   const sessions = listKind("BGPSessionState")
     .map((object) => buildSessionModel(object, mayRun))
     .sort(compareBy(getSessionKey))
-  const { announced } = readReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
+  const { announced } = readSpeakerReportedStatus([...listKind("ServiceL2Status"), ...listKind("ServiceBGPStatus")])
   const down = new Set(sessions.flatMap((session) => (session.up ? [] : [getSessionKey(session)])))
   const hasStatuses = !isMissing("ServiceL2Status") && !isMissing("ServiceBGPStatus")
   const text = JSON.stringify([[...speakers], [...silent], [...down], [...readErrors.keys()]])
@@ -89,7 +96,7 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
       buildPoolModels(facts.configuration, all),
     ),
-    health: assessHealth({
+    health: assessClusterHealth({
       ...parts,
       hasReadyController:
         options.isLab === true || isMissing("Pod")
@@ -105,15 +112,15 @@ export function buildViewModel(objects: ObjectSet, options: ViewModelOptions): V
 
 interface CachedPools {
   readonly from: readonly unknown[]
-  readonly pools: readonly PoolModel[]
+  readonly pools: readonly PoolViewModel[]
 }
 
 /** The latest pool models of each cluster. */
-const pools = new WeakMap<ObjectSet, CachedPools>()
+const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
 /** Returns the cached pool models if the inputs in `from` are unchanged. Otherwise calls `fill` and caches its result. */
 function getPoolModels(
-  objects: ObjectSet,
+  objects: KubernetesObjectMap,
   from: CachedPools["from"],
   fill: () => CachedPools["pools"],
 ): CachedPools["pools"] {
@@ -129,7 +136,7 @@ const compareBy =
   (a: T, b: T): number =>
     getName(a) < getName(b) ? -1 : 1
 
-const getSessionKey = ({ node, router }: Pick<SessionModel, "node" | "router">): string => `${node} ${router}`
+const getSessionKey = ({ node, router }: Pick<BgpSessionViewModel, "node" | "router">): string => `${node} ${router}`
 
 /** Maps each node that runs a speaker or controller Pod, as `component` selects, to whether such a Pod is ready. */
 function getReadinessByNode(
@@ -146,13 +153,13 @@ function getReadinessByNode(
 
 function buildNodeModels(
   { nodes }: ClusterFacts,
-  getSpeakerState: (node: string) => NodeModel["speaker"],
+  getSpeakerState: (node: string) => NodeViewModel["speaker"],
   subnets: ViewModelOptions["subnets"],
-): readonly NodeModel[] {
+): readonly NodeViewModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
-    .map(({ name, internalIPs }): NodeModel => {
-      const ineligibleReason = findIneligibleReason(view, name)
+    .map(({ name, internalIPs }): NodeViewModel => {
+      const ineligibleReason = findNodeIneligibleReason(view, name)
       return omitUndefined({
         name,
         addresses: internalIPs,
@@ -227,7 +234,7 @@ const readServiceFields = memoize((object: JsonObject): ServiceFields => {
       .filter(isObject)
       .map(({ port, protocol }) => `${Number(port)}/${asString(protocol) || "TCP"}`),
     createdMs: Date.parse(asString(creationTimestamp)) || undefined,
-    pool: asString(getObjectAt(annotations)[poolAnnotation]) || undefined,
+    pool: asString(getObjectAt(annotations)[allocatedFromPoolAnnotation]) || undefined,
     pendingReason:
       asString(findCondition(object, addressAssignedConditionType)?.["message"]) || "no address assigned yet",
   })
@@ -250,7 +257,7 @@ const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
 interface CachedService {
   readonly reported: ReportedAnnouncements
   readonly contextKey: string
-  readonly model: ServiceModel
+  readonly model: ServiceViewModel
 }
 
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
@@ -260,7 +267,7 @@ function getServiceModel(
   fields: ServiceFields,
   reported: ReportedAnnouncements,
   context: ServiceContext,
-): ServiceModel {
+): ServiceViewModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
   const before = serviceCache.get(fields)
   if (before !== undefined && before.reported === reported && before.contextKey === context.text) return before.model
@@ -273,7 +280,7 @@ function buildServiceModel(
   fields: ServiceFields,
   { layer2: written, bgp }: ReportedAnnouncements,
   context: ServiceContext,
-): ServiceModel {
+): ServiceViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields
   const { answering, down } = context
   // A Service's addresses fail over together, but each fail-over is recorded by address, so remove duplicate nodes.
@@ -310,7 +317,7 @@ function findAnnouncementProblem(
   return bgp > 0 ? "all BGP sessions of the announcing nodes are down" : "not announced by any node"
 }
 
-const buildRouterModels = ({ configuration: { peers } }: ClusterFacts): readonly RouterModel[] =>
+const buildRouterModels = ({ configuration: { peers } }: ClusterFacts): readonly BgpRouterViewModel[] =>
   peers
     .map(({ name, spec }) => ({
       name,
@@ -319,10 +326,10 @@ const buildRouterModels = ({ configuration: { peers } }: ClusterFacts): readonly
     }))
     .sort(compareBy(({ name }) => name))
 
-function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): SessionModel {
-  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseSessionState(object)
+function buildSessionModel(object: JsonObject, mayRun: ServiceContext["mayRun"]): BgpSessionViewModel {
+  const { node, peerName: router, bgpStatus, bfdStatus, establishedSince, lastError } = parseBgpSessionState(object)
   const isRunning = mayRun(node)
-  const up = isRunning && isSessionUp(bgpStatus)
+  const up = isRunning && isBgpSessionEstablished(bgpStatus)
   const sinceMs = Date.parse(establishedSince)
   return omitUndefined({
     node,

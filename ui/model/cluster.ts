@@ -1,21 +1,25 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { toObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import type { ClusterSelection } from "../../admin/connect/cluster.ts"
 import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { TakeoverTracker } from "./takeovers.ts"
-import { watchObjects } from "./follow.ts"
-import { followHistory, type FollowedHistory } from "./history.ts"
-import type { ViewModel } from "./view-model.ts"
+import { Layer2FailoverTracker } from "./takeovers.ts"
+import { watchClusterObjects } from "./follow.ts"
+import { watchEventHistory, type LiveEventHistory } from "./history.ts"
+import type { ClusterViewModel } from "./view-model.ts"
 import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
-import { getIngressAddresses, type ServiceScope, createScopeFilter } from "../../admin/connect/select-services.ts"
+import {
+  getIngressAddresses,
+  type ServiceFilterOptions,
+  createServiceFilter,
+} from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-export interface FollowClusterOptions {
+export interface WatchClusterOptions {
   readonly place: ClusterSelection
-  readonly scope: ServiceScope
+  readonly scope: ServiceFilterOptions
   /** Troupe's namespace. */
   readonly installNamespace: string
   /** The controller's `--lb-class`. Default: read from its Pod. */
@@ -23,31 +27,31 @@ export interface FollowClusterOptions {
 }
 
 /** The live state and the history of a cluster. */
-export interface FollowedCluster {
+export interface WatchedClusterState {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly title: string
-  readonly objects: ObjectSet
+  readonly objects: KubernetesObjectMap
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
   readonly isComplete: () => boolean
-  readonly model: () => ViewModel
-  readonly past: FollowedHistory
+  readonly model: () => ClusterViewModel
+  readonly past: LiveEventHistory
   /** Finds the controllers and speakers. */
   readonly daemons: () => Promise<FoundDaemons>
   readonly stop: () => Promise<void>
 }
 
 /** Watches a cluster with the user's rights, and calls `onChange` after each change. */
-export function followCluster(
-  cluster: Cluster,
-  { place, scope, installNamespace, lbClass }: FollowClusterOptions,
+export function watchClusterState(
+  cluster: ApiServerClient,
+  { place, scope, installNamespace, lbClass }: WatchClusterOptions,
   onChange: () => void,
-): FollowedCluster {
+): WatchedClusterState {
   const name = place.lab === undefined ? cluster.context || cluster.server : formatLabTitle(place.lab)
   const filters = [scope.namespace && `-n ${scope.namespace}`, scope.selector && `-l ${scope.selector}`].filter(Boolean)
   const title = [name, ...filters].join(" ")
-  const isInScope = filters.length > 0 ? createScopeFilter(scope) : undefined
-  const takeovers = new TakeoverTracker(onChange)
-  const followed = watchObjects(cluster, installNamespace, (object, before) => {
+  const isInScope = filters.length > 0 ? createServiceFilter(scope) : undefined
+  const takeovers = new Layer2FailoverTracker(onChange)
+  const followed = watchClusterObjects(cluster, installNamespace, (object, before) => {
     if (object?.["kind"] === "ServiceL2Status") takeovers.onStatusWritten(findServiceAddresses(objects, object))
     else if (object === undefined && before?.["kind"] === "ServiceL2Status")
       takeovers.onStatusDeleted(findServiceAddresses(objects, before), asString(getObjectAt(before, "status")["node"]))
@@ -55,7 +59,7 @@ export function followCluster(
   })
   const { objects, isComplete } = followed
   const daemons = () => findDaemons(cluster, place, { troupeNamespace: installNamespace })
-  const past = followHistory(daemons, (entries) => {
+  const past = watchEventHistory(daemons, (entries) => {
     takeovers.record(entries)
     onChange()
   })
@@ -87,7 +91,7 @@ export function followCluster(
 }
 
 /** Returns the addresses of the Service that a status object, such as a ServiceL2Status, refers to. */
-function findServiceAddresses(objects: ObjectSet, status: JsonObject): readonly string[] {
+function findServiceAddresses(objects: KubernetesObjectMap, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
   return getIngressAddresses(objects.get(toObjectKey(id)))

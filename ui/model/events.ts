@@ -1,5 +1,5 @@
-import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
-import { describeHistoryEntry, formatEntrySource } from "../../actors/history/describe.ts"
+import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { describeHistoryEntry, formatHistoryEntrySource } from "../../actors/history/describe.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { TimelineEvent } from "./view-model.ts"
@@ -9,14 +9,14 @@ const groupWithinMs = 2_000
 const maxDetails = 50
 
 /** The types of history entries that are shown with the severity `good`. */
-const good = new Set<SourcedHistoryEntry["type"]>([
+const good = new Set<HistoryEntryWithSource["type"]>([
   "address-assigned",
   "announcement-started",
   "session-up",
   "path-up",
   "configuration-adopted",
 ])
-const bad = new Set<SourcedHistoryEntry["type"]>([
+const bad = new Set<HistoryEntryWithSource["type"]>([
   "address-refused",
   "conflict",
   "split-brain",
@@ -26,13 +26,13 @@ const bad = new Set<SourcedHistoryEntry["type"]>([
   "actor-crashed",
 ])
 
-type Group = [SourcedHistoryEntry, ...SourcedHistoryEntry[]]
+type Group = [HistoryEntryWithSource, ...HistoryEntryWithSource[]]
 
 /**
  * Converts the daemons' history entries to timeline events. Both lists are oldest first. All entries of one fail-over become
  * a single event.
  */
-export function toTimelineEvents(entries: readonly SourcedHistoryEntry[]): readonly TimelineEvent[] {
+export function toTimelineEvents(entries: readonly HistoryEntryWithSource[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()
   for (const entry of entries) {
@@ -68,11 +68,12 @@ function toEvent(group: Group): TimelineEvent {
   })
 }
 
-const describe = (entry: SourcedHistoryEntry): string => `${formatEntrySource(entry)} ${describeHistoryEntry(entry)}`
+const describe = (entry: HistoryEntryWithSource): string =>
+  `${formatHistoryEntrySource(entry)} ${describeHistoryEntry(entry)}`
 
 function describeGroup(group: Group): string {
   const [first] = group
-  const names = [...new Set(group.map(formatEntrySource))].sort()
+  const names = [...new Set(group.map(formatHistoryEntrySource))].sort()
   const sources =
     names.length < 3 ? formatList(names) : pluralize(names.length, names.includes("controller") ? "daemon" : "node")
   const ips = [...new Set(group.flatMap((entry) => ("ips" in entry ? entry.ips : [])))]
@@ -81,7 +82,7 @@ function describeGroup(group: Group): string {
   const services = keys.length === 1 ? keys.join() : pluralize(keys.length, "Service")
   const protocol = "protocol" in first && first.protocol === "bgp" ? "BGP" : "layer 2"
   const peer = "peer" in first ? first.peer : ""
-  const texts: Partial<Record<SourcedHistoryEntry["type"], string>> = {
+  const texts: Partial<Record<HistoryEntryWithSource["type"], string>> = {
     "taken-over": `${addresses} failed over from ${"from" in first ? first.from : ""} to ${sources}`,
     "handed-back": `${sources} returned ${addresses}`,
     "handed-over": `${sources} handed over ${addresses}`,

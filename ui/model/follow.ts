@@ -1,17 +1,17 @@
 import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
-import { toObjectKey, type ObjectSet } from "../../admin/manifests/objects.ts"
+import { toObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
-import { metallbCollection, silentNodeCollection } from "../../kubernetes/client/collections.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
+import { metallbCollection, silentNodeReportCollection } from "../../kubernetes/client/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { noLog } from "../../kubernetes/client/log.ts"
+import { silentClientLogger } from "../../kubernetes/client/log.ts"
 import { systemClock } from "../../kubernetes/client/time.ts"
 import { setOrDelete } from "../../common/collections.ts"
 
 /** The objects of a cluster, kept up to date by watches. */
-export interface WatchedObjects {
-  readonly objects: ObjectSet
+export interface WatchedClusterObjects {
+  readonly objects: KubernetesObjectMap
   /** Returns the error for each resource kind that cannot be read at the moment. */
   readonly readErrors: () => ReadonlyMap<string, string>
   /** Returns true once the initial list request for every watched resource has succeeded or failed. */
@@ -23,23 +23,23 @@ export interface WatchedObjects {
  * Watches Services, nodes, the configuration and the status objects. Calls `onChange` with the new and the old object
  * after each change.
  */
-export function watchObjects(
-  cluster: Cluster,
+export function watchClusterObjects(
+  cluster: ApiServerClient,
   installNamespace: string,
   onChange: (object?: JsonObject, before?: JsonObject) => void,
-): WatchedObjects {
+): WatchedClusterObjects {
   const objects = new Map<string, JsonObject>()
 
   const { essential, useful } = listCollectionsToRead(installNamespace, "everything")
   const reports = [
     ...listStatusCollections(installNamespace),
-    silentNodeCollection(installNamespace),
+    silentNodeReportCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startInformer({ cluster, collection, keep, log: noLog, time: systemClock })
+    const feed = startInformer({ cluster, collection, keep, log: silentClientLogger, time: systemClock })
     feed.listen({
       changed(key, object) {
         const id = toObjectSetKey(kind, key)
@@ -70,7 +70,7 @@ export function watchObjects(
   }
 }
 
-/** Converts a watch key (`namespace/name` or `name`) to the key of an `ObjectSet`. */
+/** Converts a watch key (`namespace/name` or `name`) to the key of an `KubernetesObjectMap`. */
 function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
   return toObjectKey({ kind, namespace, name })

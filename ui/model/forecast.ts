@@ -1,8 +1,8 @@
-import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
 import { parseAddressRange } from "../../config/pools.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
-import type { PoolModel, RangeModel } from "./view-model.ts"
+import type { PoolViewModel, AddressRangeViewModel } from "./view-model.ts"
 
 /** The minimum length of history for a forecast. A shorter one gives no useful result. */
 const minHistoryMs = 86_400_000
@@ -12,8 +12,8 @@ const minHistoryMs = 86_400_000
  * growing or the history is too short.
  */
 export function estimatePoolExhaustionMs(
-  { ranges }: Pick<PoolModel, "ranges">,
-  entries: readonly SourcedHistoryEntry[],
+  { ranges }: Pick<PoolViewModel, "ranges">,
+  entries: readonly HistoryEntryWithSource[],
   nowMs: number,
 ): number | undefined {
   const pastMs = nowMs - (entries[0]?.atMs ?? nowMs)
@@ -27,7 +27,7 @@ export function estimatePoolExhaustionMs(
 }
 
 /** Returns the net growth in used addresses of a pool's range: the number assigned minus the number released. */
-function countGrowth({ text }: RangeModel, entries: readonly SourcedHistoryEntry[]): number {
+function countGrowth({ text }: AddressRangeViewModel, entries: readonly HistoryEntryWithSource[]): number {
   const blocks = parseAddressRange(text)
   if (!blocks.ok) return 0
   let growth = 0

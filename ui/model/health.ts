@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
-import type { Health, HealthItem, NodeModel, ViewModel } from "./view-model.ts"
+import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterViewModel } from "./view-model.ts"
 
-export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "routers" | "sessions"> {
+export interface ClusterHealthInput extends Pick<ClusterViewModel, "nodes" | "services" | "routers" | "sessions"> {
   /** True if a controller Pod is ready. Undefined if Pods cannot be read, and in a lab, whose controller has no Pod. */
   readonly hasReadyController: boolean | undefined
   readonly configurationErrors: readonly string[]
@@ -11,7 +11,7 @@ export interface HealthInput extends Pick<ViewModel, "nodes" | "services" | "rou
   readonly readErrors: readonly string[]
 }
 
-type LinkedCheck = CheckOutcome & Pick<HealthItem, "view" | "service">
+type LinkedCheck = CheckOutcome & Pick<ClusterHealthSummaryItem, "view" | "service">
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
@@ -20,10 +20,10 @@ const maxProblems = 200
  * Computes the cluster's overall health, by the same rules as `troupe status` and `troupe diagnose`. A cause that affects
  * several objects counts as one problem.
  */
-export function assessHealth(input: HealthInput): Health {
+export function assessClusterHealth(input: ClusterHealthInput): ClusterHealth {
   const checks = [...checkCluster(input), ...checkSessions(input), ...checkServices(input)]
   const { state, failed } = summarizeChecks(checks)
-  const listItems = (wanted: CheckOutcome["result"], severity: HealthItem["severity"]) =>
+  const listItems = (wanted: CheckOutcome["result"], severity: ClusterHealthSummaryItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
     headline: {
@@ -37,13 +37,13 @@ export function assessHealth(input: HealthInput): Health {
   }
 }
 
-function buildCounts({ services, nodes, sessions }: HealthInput): readonly HealthItem[] {
+function buildCounts({ services, nodes, sessions }: ClusterHealthInput): readonly ClusterHealthSummaryItem[] {
   const count = <T>(
-    view: HealthItem["view"],
+    view: ClusterHealthSummaryItem["view"],
     label: string,
     all: readonly T[],
     isGood: (item: T) => boolean,
-  ): HealthItem[] => {
+  ): ClusterHealthSummaryItem[] => {
     const good = all.filter(isGood).length
     const text = `${good.toLocaleString("en")}/${all.length.toLocaleString("en")} ${label}`
     return all.length === 0 ? [] : [{ view, text, severity: good === all.length ? "plain" : "bad" }]
@@ -67,9 +67,9 @@ function* checkCluster({
   hasReadyController,
   configurationErrors,
   readErrors,
-}: HealthInput): Iterable<LinkedCheck> {
+}: ClusterHealthInput): Iterable<LinkedCheck> {
   const toFailure = (message: string): LinkedCheck => ({ result: "failed", message, view: "map" })
-  const formatNodes = (state: NodeModel["speaker"]) =>
+  const formatNodes = (state: NodeViewModel["speaker"]) =>
     formatList(nodes.flatMap(({ name, speaker }) => (speaker === state ? name : [])))
   if (hasReadyController === false) yield toFailure("No controller is ready")
   for (const error of new Set(configurationErrors))
@@ -82,7 +82,7 @@ function* checkCluster({
   for (const error of new Set(readErrors)) yield { result: "unknown", message: `Cannot read ${error}`, view: "map" }
 }
 
-function* checkSessions({ routers, sessions, nodes, readErrors }: HealthInput): Iterable<LinkedCheck> {
+function* checkSessions({ routers, sessions, nodes, readErrors }: ClusterHealthInput): Iterable<LinkedCheck> {
   // A speaker that is down is reported once, and not again for each of its sessions.
   const running = new Set(
     nodes.flatMap(({ name, speaker }) => (speaker === "ready" || speaker === "not-known" ? name : [])),
@@ -100,7 +100,7 @@ function* checkSessions({ routers, sessions, nodes, readErrors }: HealthInput): 
       yield { result: "unknown", message: `No speaker reports a BGP session to ${name}`, view: "sessions" }
 }
 
-function* checkServices({ services }: HealthInput): Iterable<LinkedCheck> {
+function* checkServices({ services }: ClusterHealthInput): Iterable<LinkedCheck> {
   const broken = services.filter(({ problem }) => problem !== undefined)
   for (const [problem, all] of Map.groupBy(broken, (service) => service.problem)) {
     const keys = all.map(({ key }) => key)

@@ -1,32 +1,32 @@
-import { mentionsAny } from "../../actors/history/entry.ts"
-import { mergeHistories, type SourcedHistoryEntry } from "../../actors/history/merge.ts"
-import { reconstructState } from "../../actors/history/historical-state.ts"
+import { entryMentionsAnyName } from "../../actors/history/entry.ts"
+import { mergeHistories, type HistoryEntryWithSource } from "../../actors/history/merge.ts"
+import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  expandSubjectToAddresses,
+  listNameAndServiceAddresses,
   tryFetchHistory,
-  type HistoryResponse,
-  filterByService,
+  type DaemonHistoryResponse,
+  filterHistoryByService,
 } from "../../admin/history.ts"
 import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
-import type { Timeline, ViewModel, SessionHistory } from "./view-model.ts"
+import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
 import { buildPastViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
-export interface FollowedHistory {
+export interface LiveEventHistory {
   /** Returns the latest entries, oldest first. */
-  readonly newest: (count: number) => readonly SourcedHistoryEntry[]
+  readonly newest: (count: number) => readonly HistoryEntryWithSource[]
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
-  readonly getTimeline: (name: string) => Timeline
+  readonly getTimeline: (name: string) => EventTimeline
   /** Returns the view model at an earlier time, in Unix milliseconds. */
-  readonly model: (atMs: number, now: ViewModel) => ViewModel
-  readonly sessions: () => readonly SessionHistory[]
+  readonly model: (atMs: number, now: ClusterViewModel) => ClusterViewModel
+  readonly sessions: () => readonly BgpSessionHistory[]
   /** The subnets of each node's interfaces, by node name. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
-  readonly fullInMs: (now: ViewModel) => Readonly<Record<string, number>>
+  readonly fullInMs: (now: ClusterViewModel) => Readonly<Record<string, number>>
   readonly stop: () => void
 }
 
@@ -45,10 +45,10 @@ const discoveryIntervalMs = 30_000
 const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
-export function followHistory(
+export function watchEventHistory(
   find: () => Promise<FoundDaemons>,
-  onEntries: (pending: readonly SourcedHistoryEntry[]) => void,
-): FollowedHistory {
+  onEntries: (pending: readonly HistoryEntryWithSource[]) => void,
+): LiveEventHistory {
   const startMs = Date.now()
   const following = new Set<string>()
   /** For each daemon, the cursor from which its next history request continues. */
@@ -56,8 +56,8 @@ export function followHistory(
   const errors = new Map<string, string>()
   const subnets = new Map<string, readonly string[]>()
   let missing: readonly string[] = []
-  let entries: readonly SourcedHistoryEntry[] = []
-  let pending: HistoryResponse[] = []
+  let entries: readonly HistoryEntryWithSource[] = []
+  let pending: DaemonHistoryResponse[] = []
   let timer: NodeJS.Timeout | undefined
   /** Stops the polling of histories. It also aborts pending requests, which would keep the process alive. */
   const stopped = new AbortController()
@@ -124,7 +124,7 @@ export function followHistory(
         errors: [...missing, ...errors.values()],
       }
     },
-    model: (atMs, now) => buildPastViewModel(reconstructState(entries, atMs), atMs, now),
+    model: (atMs, now) => buildPastViewModel(reconstructStateFromHistory(entries, atMs), atMs, now),
     sessions: () => buildSessionHistories(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -138,12 +138,14 @@ export function followHistory(
   }
 }
 
-function findEntries(name: string, entries: readonly SourcedHistoryEntry[]): readonly SourcedHistoryEntry[] {
-  const names = expandSubjectToAddresses(name, entries)
-  return filterByService(name, entries).filter((entry) => entry.by === name || mentionsAny(entry, names))
+function findEntries(name: string, entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
+  const names = listNameAndServiceAddresses(name, entries)
+  return filterHistoryByService(name, entries).filter(
+    (entry) => entry.by === name || entryMentionsAnyName(entry, names),
+  )
 }
 
-function buildSessionHistories(entries: readonly SourcedHistoryEntry[]): readonly SessionHistory[] {
+function buildSessionHistories(entries: readonly HistoryEntryWithSource[]): readonly BgpSessionHistory[] {
   const sessions = new Map<string, { node: string; router: string; changes: { atMs: number; up: boolean }[] }>()
   for (const { atMs, by: node, ...entry } of entries) {
     if (entry.type === "session-up" || entry.type === "session-down") {

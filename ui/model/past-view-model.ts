@@ -1,13 +1,17 @@
-import type { HistoricalState } from "../../actors/history/historical-state.ts"
+import type { HistoricalAnnouncementState } from "../../actors/history/historical-state.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { ViewModel, ServiceModel } from "./view-model.ts"
+import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
 
 /**
  * Builds the view model of an earlier time. Nodes and routers are the current ones, because the history does not record
  * them.
  */
-export function buildPastViewModel({ addresses, sessions }: HistoricalState, atMs: number, now: ViewModel): ViewModel {
-  const services = new Map<string, ServiceModel>()
+export function buildPastViewModel(
+  { addresses, sessions }: HistoricalAnnouncementState,
+  atMs: number,
+  now: ClusterViewModel,
+): ClusterViewModel {
+  const services = new Map<string, ServiceViewModel>()
   const pools = new Map(now.services.map(({ key, pool }) => [key, pool]))
   for (const [ip, { services: keys, layer2, bgp }] of addresses)
     for (const key of keys) {

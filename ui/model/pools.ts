@@ -6,13 +6,13 @@ import { type ParsedPool, readPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
-import type { PoolModel, RangeModel, ServiceModel } from "./view-model.ts"
+import type { PoolViewModel, AddressRangeViewModel, ServiceViewModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
 export function buildPoolModels(
   configuration: ConfigurationFacts,
-  services: readonly ServiceModel[],
-): readonly PoolModel[] {
+  services: readonly ServiceViewModel[],
+): readonly PoolViewModel[] {
   const errors: ValidationError[] = []
   const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
@@ -35,7 +35,7 @@ export function buildPoolModels(
   }))
 }
 
-const sumUsage = (ranges: readonly RangeUsage[]): PoolModel["usage"] =>
+const sumUsage = (ranges: readonly RangeUsage[]): PoolViewModel["usage"] =>
   [...Map.groupBy(ranges, ({ family }) => family)].map(([family, all]) => ({
     family: family === "ipv4" ? "IPv4" : "IPv6",
     size: all.reduce((sum, { model }) => sum + model.size, 0),
@@ -47,7 +47,7 @@ interface RangeUsage {
   readonly first: bigint
   readonly last: bigint
   readonly family: Prefix["family"]
-  readonly model: RangeModel & { readonly taken: { ip: string; offset: number }[] }
+  readonly model: AddressRangeViewModel & { readonly taken: { ip: string; offset: number }[] }
 }
 
 function createRangeUsage(

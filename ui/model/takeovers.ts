@@ -1,4 +1,4 @@
-import type { SourcedHistoryEntry } from "../../actors/history/merge.ts"
+import type { HistoryEntryWithSource } from "../../actors/history/merge.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 const betweenStatusesMs = 1_000
@@ -14,7 +14,7 @@ export interface Layer2Announcer {
  * Tracks layer 2 fail-overs from the speakers' histories, so that the UI shows them at once. The ServiceL2Status objects
  * change only about 5 s later, when gossip has converged.
  */
-export class TakeoverTracker {
+export class Layer2FailoverTracker {
   readonly #answering = new Map<string, Layer2Announcer>()
   readonly #onChange: () => void
 
@@ -26,7 +26,7 @@ export class TakeoverTracker {
     return this.#answering
   }
 
-  record(entries: readonly SourcedHistoryEntry[]): void {
+  record(entries: readonly HistoryEntryWithSource[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
         this.#set(entry.ips, omitUndefined({ node: entry.by, reasons: entry.reasons || undefined }))

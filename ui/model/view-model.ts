@@ -1,16 +1,16 @@
 /** The cluster state that the web dashboard and `troupe top` show. It is sent to the browser as JSON. */
-export interface ViewModel {
+export interface ClusterViewModel {
   /** The name to display for the cluster: the kubeconfig context or the lab's name, followed by any Service filters. */
   readonly cluster: string
   /** The time that the model describes, in Unix milliseconds. */
   readonly atMs: number
   /** The nodes of the cluster. Like the other lists, it is sorted by name. */
-  readonly nodes: readonly NodeModel[]
-  readonly services: readonly ServiceModel[]
-  readonly pools: readonly PoolModel[]
-  readonly routers: readonly RouterModel[]
-  readonly sessions: readonly SessionModel[]
-  readonly health: Health
+  readonly nodes: readonly NodeViewModel[]
+  readonly services: readonly ServiceViewModel[]
+  readonly pools: readonly PoolViewModel[]
+  readonly routers: readonly BgpRouterViewModel[]
+  readonly sessions: readonly BgpSessionViewModel[]
+  readonly health: ClusterHealth
   /** The faults that the user can inject from the dashboard. Present only in `troupe lab`. */
   readonly experiments?: readonly InjectableFault[]
 }
@@ -19,18 +19,18 @@ export interface ViewModel {
  * The cluster's overall health, as the dashboard and `troupe top` show it. It is derived from API objects, without network
  * tests.
  */
-export interface Health {
+export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
   readonly severity: Severity
   /** The key figures of the cluster, such as "21/24 BGP sessions up". */
-  readonly counts: readonly HealthItem[]
+  readonly counts: readonly ClusterHealthSummaryItem[]
   /** Failed checks, then those that could not be completed. */
-  readonly problems: readonly HealthItem[]
+  readonly problems: readonly ClusterHealthSummaryItem[]
 }
 
 /** One line of the health summary: a count such as "21/24 BGP sessions up", or a problem. It links to the details. */
-export interface HealthItem {
+export interface ClusterHealthSummaryItem {
   readonly text: string
   readonly severity: Severity
   /** The dashboard view that shows the details. */
@@ -47,15 +47,15 @@ export interface ViewModelUpdate {
   readonly version: string
   /** True if the update contains the whole view model instead of only the changes. */
   readonly isFull: boolean
-  readonly model: Partial<Omit<ViewModel, "services">>
+  readonly model: Partial<Omit<ClusterViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
-  readonly services: readonly ServiceModel[]
+  readonly services: readonly ServiceViewModel[]
   /** Keys of removed Services. */
   readonly removed: readonly string[]
 }
 
 /** A node with the state of its speaker. */
-export interface NodeModel {
+export interface NodeViewModel {
   readonly name: string
   readonly addresses: readonly string[]
   /**
@@ -70,7 +70,7 @@ export interface NodeModel {
 }
 
 /** A Service of type LoadBalancer. */
-export interface ServiceModel {
+export interface ServiceViewModel {
   /** The Service's `namespace/name`. */
   readonly key: string
   readonly addresses: readonly string[]
@@ -92,10 +92,10 @@ export interface ServiceModel {
 }
 
 /** An IPAddressPool with its assigned addresses. */
-export interface PoolModel {
+export interface PoolViewModel {
   readonly name: string
   readonly autoAssign: boolean
-  readonly ranges: readonly RangeModel[]
+  readonly ranges: readonly AddressRangeViewModel[]
   /** Totals over all ranges, for each address family that the pool has. */
   readonly usage: readonly { readonly family: "IPv4" | "IPv6"; readonly size: number; readonly assigned: number }[]
   /** The validation errors and warnings for this pool. */
@@ -103,7 +103,7 @@ export interface PoolModel {
 }
 
 /** One address range of an IPAddressPool: an entry of its `spec.addresses`. */
-export interface RangeModel {
+export interface AddressRangeViewModel {
   readonly text: string
   readonly first: string
   /** Number of addresses in the range. */
@@ -120,14 +120,14 @@ export interface AssignedAddress {
 }
 
 /** A BGP router, as a BGPPeer resource describes it. */
-export interface RouterModel {
+export interface BgpRouterViewModel {
   readonly name: string
   readonly address: string
   readonly asn: string
 }
 
 /** A BGP session of one node with one router. */
-export interface SessionModel {
+export interface BgpSessionViewModel {
   readonly node: string
   readonly router: string
   readonly up: boolean
@@ -153,7 +153,7 @@ export interface TimelineEvent {
 }
 
 /** The past events of the cluster, or of one object. */
-export interface Timeline {
+export interface EventTimeline {
   /** The events, newest first. */
   readonly events: readonly TimelineEvent[]
   /** The total number of matching events. It can exceed the length of `events`, which is limited. */
@@ -163,7 +163,7 @@ export interface Timeline {
 }
 
 /** The state changes of one BGP session. */
-export interface SessionHistory {
+export interface BgpSessionHistory {
   readonly node: string
   readonly router: string
   /** The times at which the session went up or down, oldest first. */

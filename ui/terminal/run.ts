@@ -1,17 +1,17 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
 import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
-import type { ServiceScope } from "../../admin/connect/select-services.ts"
+import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
-import { followCluster } from "../model/cluster.ts"
+import { watchClusterState } from "../model/cluster.ts"
 import { toTimelineEvents } from "../model/events.ts"
-import { renderScreen, type ScreenContent } from "./screen.ts"
+import { renderScreen, type TopScreenContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
-import { initialViewState, applyKey } from "./view-state.ts"
+import { initialTerminalViewState, applyKeyPress } from "./view-state.ts"
 
 /** The flags of `troupe top`. */
-export interface TopOptions extends ClusterOptions, ServiceScope {
+export interface TopCommandOptions extends ClusterOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
@@ -19,8 +19,8 @@ export interface TopOptions extends ClusterOptions, ServiceScope {
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
 export interface LabScreenExtension {
   /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
-  readonly observe: () => Promise<Pick<ScreenContent, "client" | "routes">>
-  readonly keys: Readonly<Record<string, KeyAction>>
+  readonly observe: () => Promise<Pick<TopScreenContent, "client" | "routes">>
+  readonly keys: Readonly<Record<string, KeyboardShortcut>>
   /** Lines of text that are always shown above the footer. */
   readonly banner: readonly string[]
   readonly hints: readonly string[]
@@ -29,7 +29,7 @@ export interface LabScreenExtension {
 }
 
 /** The action of a keyboard shortcut, with the label that the footer shows for it. */
-export interface KeyAction {
+export interface KeyboardShortcut {
   readonly label: string
   /** Performs the action, and returns a message for the user. */
   readonly act: () => Promise<string>
@@ -46,7 +46,11 @@ const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000
 
 /** Shows the live screen until the user quits or `stopped` aborts. */
-export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: LabScreenExtension): Promise<void> {
+export async function runTopScreen(
+  options: TopCommandOptions,
+  stopped: AbortSignal,
+  lab?: LabScreenExtension,
+): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
   await withCluster(options, async (cluster) => {
@@ -55,8 +59,8 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
     const ended = AbortSignal.any([quit.signal, stopped])
     const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
-    let content: ScreenContent = { model: undefined, events: [], keys, banner, hints }
-    let state = initialViewState
+    let content: TopScreenContent = { model: undefined, events: [], keys, banner, hints }
+    let state = initialTerminalViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
     let lastAction = Promise.resolve()
@@ -73,7 +77,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       state = { ...state, from }
       terminal.draw(lines)
     }
-    function update(change: Partial<ScreenContent>): void {
+    function update(change: Partial<TopScreenContent>): void {
       content = { ...content, ...change }
       if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
     }
@@ -88,7 +92,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       }
     }
     const showMessage = (text: string) => update({ banner: [...banner, text] })
-    const followed = followCluster(
+    const followed = watchClusterState(
       cluster,
       omitUndefined({ place, scope: options, installNamespace, lbClass }),
       invalidate,
@@ -99,7 +103,7 @@ export async function runTop(options: TopOptions, stopped: AbortSignal, lab?: La
       key(key) {
         if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
         const action = state.isTyping ? undefined : actions[key]
-        if (action === undefined) state = applyKey(state, key) ?? state
+        if (action === undefined) state = applyKeyPress(state, key) ?? state
         else lastAction = lastAction.then(action.act).catch(describeSystemError).then(showMessage)
         draw()
       },

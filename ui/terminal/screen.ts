@@ -1,13 +1,13 @@
 import { styleText } from "node:util"
 import { wrapText, type ColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
-import type { ServiceModel, Severity, TimelineEvent, ViewModel } from "../model/view-model.ts"
-import { formatServiceAge, formatAnnouncers, getServiceStatus } from "./service-text.ts"
-import { matchesFilter, type ViewState } from "./view-state.ts"
+import type { ServiceViewModel, Severity, TimelineEvent, ClusterViewModel } from "../model/view-model.ts"
+import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
+import { matchesFilter, type TerminalViewState } from "./view-state.ts"
 
 /** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
-export interface ScreenContent {
+export interface TopScreenContent {
   /** The state of the cluster. Undefined until the cluster has been read. */
-  readonly model: ViewModel | undefined
+  readonly model: ClusterViewModel | undefined
   /** The recent events, oldest first. */
   readonly events: readonly TimelineEvent[]
   /** The result of the lab client's last HTTP request to each Service address. */
@@ -43,7 +43,7 @@ const paint = (severity: Severity, text: string) => (severity === "plain" ? text
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function renderScreen(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
+export function renderScreen(content: TopScreenContent, state: TerminalViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
   const head = [...renderHeader(model, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
@@ -53,7 +53,7 @@ export function renderScreen(content: ScreenContent, state: ViewState, size: Ter
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize): Frame {
+function renderBody(content: TopScreenContent, state: TerminalViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
     return { lines: renderHelp(content).map((line) => truncateLine(line, size.columns)), from: state.from }
@@ -64,7 +64,7 @@ function renderBody(content: ScreenContent, state: ViewState, size: TerminalSize
   return { lines: [dim(`PROBLEMS${position}`), ...(problems.length === 0 ? ["None found."] : visible)], from }
 }
 
-function renderHeader(model: ViewModel | undefined, width: number): readonly string[] {
+function renderHeader(model: ClusterViewModel | undefined, width: number): readonly string[] {
   if (model === undefined) return [styleText("bold", "troupe top"), ""]
   const { headline, severity, counts } = model.health
   const titleWidth = Math.max(0, width - headline.length - 2)
@@ -86,7 +86,11 @@ function renderHeader(model: ViewModel | undefined, width: number): readonly str
  * Renders the problems, followed by notes on drained and excluded nodes. Problems are wrapped and not truncated, since
  * the end of a message often names the cause.
  */
-function renderProblems({ health, nodes }: ViewModel, state: ViewState, width: number): readonly string[] {
+function renderProblems(
+  { health, nodes }: ClusterViewModel,
+  state: TerminalViewState,
+  width: number,
+): readonly string[] {
   const idle = Map.groupBy(
     nodes.filter(({ problem }) => problem !== undefined),
     ({ problem }) => problem,
@@ -105,10 +109,10 @@ function renderProblems({ health, nodes }: ViewModel, state: ViewState, width: n
 
 /** Renders the overview. Problems get up to half of the rows, events at least a tenth, and Services the rest. */
 function renderOverview(
-  content: ScreenContent,
-  model: ViewModel,
+  content: TopScreenContent,
+  model: ClusterViewModel,
   problems: readonly string[],
-  state: ViewState,
+  state: TerminalViewState,
   { rows, columns }: TerminalSize,
 ): Frame {
   const limit = Math.max(2, Math.floor(rows / 2))
@@ -147,9 +151,9 @@ function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: num
 
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
-  { client }: ScreenContent,
-  { services, atMs }: ViewModel,
-  state: ViewState,
+  { client }: TopScreenContent,
+  { services, atMs }: ClusterViewModel,
+  state: TerminalViewState,
   size: TerminalSize,
 ): Frame {
   const all = services
@@ -168,7 +172,7 @@ function renderServiceTable(
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
   const columns: readonly (ColumnLayout & {
     readonly title: string
-    readonly cell: (service: ServiceModel, ip: string) => string | undefined
+    readonly cell: (service: ServiceViewModel, ip: string) => string | undefined
   })[] = [
     {
       title: "NAMESPACE",
@@ -184,7 +188,7 @@ function renderServiceTable(
       minWidth: 11,
       hasNames: true,
       cell: (service) =>
-        getServiceStatus(service) === "Announced" ? formatAnnouncers(service) : getServiceStatus(service),
+        getServiceStatus(service) === "Announced" ? formatAnnouncingNodes(service) : getServiceStatus(service),
     },
     ...(client === undefined
       ? []
@@ -208,7 +212,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
   return { visible: all.slice(from, from + count), from, position }
 }
 
-function renderFooter({ keys = [] }: ScreenContent, state: ViewState, width: number): string {
+function renderFooter({ keys = [] }: TopScreenContent, state: TerminalViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
@@ -221,7 +225,7 @@ function renderFooter({ keys = [] }: ScreenContent, state: ViewState, width: num
   return dim(truncateLine(line(), width))
 }
 
-const renderHelp = ({ hints = [] }: ScreenContent): readonly string[] => [
+const renderHelp = ({ hints = [] }: TopScreenContent): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",

@@ -1,5 +1,5 @@
 /** The part of the screen's state that keys change. */
-export interface ViewState {
+export interface TerminalViewState {
   /** The text that rows must contain. An empty filter matches everything. */
   readonly filter: string
   /** True while the user edits the filter. */
@@ -11,7 +11,7 @@ export interface ViewState {
 }
 
 /** The state at start-up and after Escape. */
-export const initialViewState: ViewState = {
+export const initialTerminalViewState: TerminalViewState = {
   filter: "",
   isTyping: false,
   isProblemsOnly: false,
@@ -20,16 +20,16 @@ export const initialViewState: ViewState = {
 }
 
 /** Returns true if the text contains the filter, ignoring case. */
-export const matchesFilter = ({ filter }: ViewState, text: string): boolean =>
+export const matchesFilter = ({ filter }: TerminalViewState, text: string): boolean =>
   text.toLowerCase().includes(filter.toLowerCase())
 
 const page = 10
 const maxFilterLength = 60
 
 /** Returns the state after a key press, or undefined if the key is not bound. */
-export function applyKey(state: ViewState, key: string): ViewState | undefined {
+export function applyKeyPress(state: TerminalViewState, key: string): TerminalViewState | undefined {
   if (state.isTyping) return editFilter(state, key)
-  const scroll = (by: number): ViewState => ({ ...state, from: Math.max(0, state.from + by) })
+  const scroll = (by: number): TerminalViewState => ({ ...state, from: Math.max(0, state.from + by) })
   switch (key) {
     case "/":
       return { ...state, isTyping: true, isHelpShown: false }
@@ -38,7 +38,7 @@ export function applyKey(state: ViewState, key: string): ViewState | undefined {
     case "?":
       return { ...state, isHelpShown: !state.isHelpShown }
     case "escape":
-      return initialViewState
+      return initialTerminalViewState
     case "up":
       return scroll(-1)
     case "down":
@@ -52,7 +52,7 @@ export function applyKey(state: ViewState, key: string): ViewState | undefined {
   }
 }
 
-function editFilter(state: ViewState, key: string): ViewState {
+function editFilter(state: TerminalViewState, key: string): TerminalViewState {
   if (key === "escape") return { ...state, filter: "", isTyping: false, from: 0 }
   if (key === "enter") return { ...state, isTyping: false }
   if (key === "backspace") return { ...state, filter: state.filter.slice(0, -1), from: 0 }

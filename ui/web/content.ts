@@ -3,17 +3,17 @@ import { fetchSpeakerStatus } from "../../admin/connect/debug-client.ts"
 import { diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { parseManifests } from "../../admin/manifests/parse.ts"
-import { createExplainer } from "../../admin/planning/explain.ts"
-import { planChanges } from "../../admin/planning/plan.ts"
+import { createServiceExplainer } from "../../admin/planning/explain.ts"
+import { planManifestChanges } from "../../admin/planning/plan.ts"
 import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
-import { describeSession, listSessionViews } from "../../admin/status/bgp.ts"
-import type { Cluster } from "../../kubernetes/client/cluster.ts"
+import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/bgp.ts"
+import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { followCluster } from "../model/cluster.ts"
-import type { InjectableFault, ViewModel } from "../model/view-model.ts"
-import { startViewModelUpdates } from "./updates.ts"
-import type { DashboardContent } from "./server.ts"
-import type { ServiceScope } from "../../admin/connect/select-services.ts"
+import { watchClusterState } from "../model/cluster.ts"
+import type { InjectableFault, ClusterViewModel } from "../model/view-model.ts"
+import { startViewModelPublisher } from "./updates.ts"
+import type { DashboardApiHandlers } from "./server.ts"
+import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 
 /** Lists, injects and repairs faults in a lab, such as a killed speaker or a link that is down. */
 export interface FaultInjector {
@@ -26,24 +26,24 @@ export interface FaultInjector {
  * Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection, and is set only in a
  * lab.
  */
-export interface DashboardContentOptions extends ClusterOptions, ServiceScope {
+export interface DashboardApiOptions extends ClusterOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly experiments?: FaultInjector
 }
 
-interface FollowedContent extends DashboardContent {
+interface FollowedContent extends DashboardApiHandlers {
   readonly stop: () => Promise<void>
 }
 
 /** Starts watching a cluster, and returns the handlers for the page's requests. */
-export async function startDashboardContent(
-  cluster: Cluster,
-  options: DashboardContentOptions,
+export async function startDashboardApi(
+  cluster: ApiServerClient,
+  options: DashboardApiOptions,
 ): Promise<FollowedContent> {
   const { troupeNamespace: installNamespace, lbClass, experiments, ...clusterOptions } = options
-  let explain: ReturnType<typeof createExplainer> | undefined
-  const followed = followCluster(
+  let explain: ReturnType<typeof createServiceExplainer> | undefined
+  const followed = watchClusterState(
     cluster,
     omitUndefined({ place: await selectCluster(clusterOptions), scope: options, installNamespace, lbClass }),
     () => {
@@ -56,9 +56,9 @@ export async function startDashboardContent(
     installNamespace,
     loadBalancerClass: lbClass ?? findLoadBalancerClass(objects.values(), installNamespace),
   })
-  const buildModel = (): ViewModel =>
+  const buildModel = (): ClusterViewModel =>
     experiments === undefined ? followed.model() : { ...followed.model(), experiments: experiments.list() }
-  const updates = startViewModelUpdates(buildModel)
+  const updates = startViewModelPublisher(buildModel)
   return {
     model: updates.after,
     past: past.getTimeline,
@@ -66,7 +66,7 @@ export async function startDashboardContent(
     sessionHistories: past.sessions,
     fullInMs: () => past.fullInMs(buildModel()),
     explanation(service) {
-      explain ??= createExplainer(objects, getRules())
+      explain ??= createServiceExplainer(objects, getRules())
       return explain(service)
     },
     async diagnosis(service, client) {
@@ -84,13 +84,13 @@ export async function startDashboardContent(
       const { daemons } = await followed.daemons()
       const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
       const status = speaker && (await fetchSpeakerStatus(speaker.at))
-      const view = status && listSessionViews(status).find(({ session }) => session.name === router)
+      const view = status && listSpeakerBgpSessions(status).find(({ session }) => session.name === router)
       if (!view) throw new UserError(`the speaker on ${node} has no session with ${router}`)
-      return describeSession(view, Date.now())
+      return describeBgpSession(view, Date.now())
     },
     plan(text) {
       const { manifests, errors } = parseManifests([{ name: "the page", text }])
-      return errors.length > 0 ? { errors } : planChanges(objects, manifests, getRules())
+      return errors.length > 0 ? { errors } : planManifestChanges(objects, manifests, getRules())
     },
     async experiment(wanted) {
       if (experiments === undefined) throw new UserError("Faults can be injected only in a lab.")

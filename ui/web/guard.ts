@@ -1,15 +1,15 @@
 import { timingSafeEqual } from "node:crypto"
-import { type HandlerResponse, type RequestHead, textResponse } from "../../daemon/http/serve.ts"
+import { type HttpHandlerResponse, type HttpRequestHead, textResponse } from "../../daemon/http/serve.ts"
 
 /**
  * Returns an error response for a wrong Host (DNS rebinding), a foreign Origin, or an API request without the token.
  * Returns undefined if the request is allowed.
  */
 export function authorizeRequest(
-  { path, header }: RequestHead,
+  { path, header }: HttpRequestHead,
   port: number,
   token: string,
-): HandlerResponse | undefined {
+): HttpHandlerResponse | undefined {
   const host = header("host")
   // Browsers omit port 80 from the Host header.
   const isOwn = (name: string) => host === `${name}:${port}` || (port === 80 && host === name)

@@ -4,14 +4,14 @@ import { stripTypeScriptTypes } from "node:module"
 import { fileURLToPath } from "node:url"
 
 /** A static file with its content type. */
-export interface PageFile {
+export interface DashboardAsset {
   readonly type: string
   readonly text: string
 }
 
 /** The dashboard's static files, by URL path. */
-export interface PageFiles {
-  readonly files: Readonly<Record<string, PageFile>>
+export interface DashboardAssets {
+  readonly files: Readonly<Record<string, DashboardAsset>>
   /** Hash of the inline import map, for the Content-Security-Policy. */
   readonly inlineScript: string
 }
@@ -30,16 +30,16 @@ const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 const packed = new URL("./page.json", import.meta.url)
 
 /** Returns the page's static files, from a release's page.json or from the sources. */
-export const loadPageFiles = (): PageFiles =>
-  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as PageFiles) : buildPageFiles()
+export const loadDashboardAssets = (): DashboardAssets =>
+  fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as DashboardAssets) : buildDashboardAssets()
 
 /** Reads the page's files and strips the types. Nothing is bundled. */
-export function buildPageFiles(): PageFiles {
+export function buildDashboardAssets(): DashboardAssets {
   const imports = libraries.map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })
   const directory = new URL("./page/", import.meta.url)
   const read = (name: string) => fs.readFileSync(new URL(name, directory), "utf8")
-  const files: Record<string, PageFile> = {
+  const files: Record<string, DashboardAsset> = {
     "/": { type: "text/html; charset=utf-8", text: read("index.html").replace("{}", () => map) },
   }
   for (const name of fs.readdirSync(directory).sort()) {

@@ -2,10 +2,10 @@ import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
 import { withCluster } from "../../admin/connect/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
-import { startDashboardContent, type DashboardContentOptions } from "./content.ts"
+import { startDashboardApi, type DashboardApiOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
 
-export interface DashboardRunOptions extends DashboardContentOptions {
+export interface DashboardRunOptions extends DashboardApiOptions {
   /** The port to listen on. 0 selects a free port. */
   readonly port: number
 }
@@ -28,7 +28,7 @@ export function runDashboard(
       query: { limit: 1 },
     })
     if (!listed.ok) throw new UserError(`cannot list services: ${listed.error.message}`)
-    const content = await startDashboardContent(cluster, options)
+    const content = await startDashboardApi(cluster, options)
     try {
       const dashboard = await serveDashboard(content, port)
       onListening(dashboard.address)

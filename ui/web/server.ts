@@ -1,23 +1,23 @@
 import { randomBytes } from "node:crypto"
 import { UserError } from "../../common/user-error.ts"
 import {
-  type HandlerResponse,
-  type HandlerRequest,
+  type HttpHandlerResponse,
+  type HttpHandlerRequest,
   jsonResponse,
   serveHttp,
   textResponse,
 } from "../../daemon/http/serve.ts"
-import type { FileError } from "../../admin/manifests/parse.ts"
+import type { ManifestFileError } from "../../admin/manifests/parse.ts"
 import type { ServiceExplanation } from "../../admin/planning/explain.ts"
-import type { Plan } from "../../admin/planning/plan.ts"
+import type { ManifestChangePlan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
 import { authorizeRequest } from "./guard.ts"
-import { loadPageFiles } from "./page-files.ts"
-import type { InjectableFault, Timeline, ViewModel, SessionHistory } from "../model/view-model.ts"
+import { loadDashboardAssets } from "./page-files.ts"
+import type { InjectableFault, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
 
 /** The functions that answer the requests of the dashboard's HTTP API. */
-export interface DashboardContent {
+export interface DashboardApiHandlers {
   /** Waits until the view model's version differs from `known`, and returns the update as JSON. Returns undefined on timeout. */
   readonly model: (known: string) => Promise<string | undefined>
   /** Explains why a Service has its addresses and announcing nodes. Returns undefined if the Service does not exist. */
@@ -25,11 +25,11 @@ export interface DashboardContent {
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
   /** Returns the events of an address, Service, node or router. An empty name selects all. */
-  readonly past: (subject: string) => Timeline
+  readonly past: (subject: string) => EventTimeline
   /** Returns the view model at an earlier time, in Unix milliseconds. */
-  readonly modelAt: (atMs: number) => ViewModel
+  readonly modelAt: (atMs: number) => ClusterViewModel
   /** Returns the state changes of all BGP sessions. */
-  readonly sessionHistories: () => readonly SessionHistory[]
+  readonly sessionHistories: () => readonly BgpSessionHistory[]
   /** Returns the speaker's details of a session, as text. */
   readonly session: (node: string, router: string) => Promise<string>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
@@ -37,7 +37,7 @@ export interface DashboardContent {
   /** Injects or repairs a fault in a lab, and describes the result. */
   readonly experiment: (wanted: InjectableFault) => Promise<string>
   /** Computes the effect of applying the manifests. */
-  readonly plan: (manifests: string) => Plan | { readonly errors: readonly FileError[] }
+  readonly plan: (manifests: string) => ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
 }
 
 /** A running dashboard server. */
@@ -53,10 +53,10 @@ const maxPlanBytes = 8 * 1024 * 1024
  * Serves the page on loopback. Port 0 selects a free port.
  * @throws {UserError} if the port cannot be opened.
  */
-export async function serveDashboard(content: DashboardContent, port: number): Promise<Dashboard> {
+export async function serveDashboard(content: DashboardApiHandlers, port: number): Promise<Dashboard> {
   // 96 bits cannot be guessed, and the URL still fits 80 columns.
   const token = randomBytes(12).toString("base64url")
-  const { files, inlineScript } = loadPageFiles()
+  const { files, inlineScript } = loadDashboardAssets()
   const headers = {
     "content-security-policy": [
       "default-src 'none'",
@@ -88,7 +88,7 @@ export async function serveDashboard(content: DashboardContent, port: number): P
     [
       async (request) => {
         const file = files[request.path]
-        const response: HandlerResponse | undefined =
+        const response: HttpHandlerResponse | undefined =
           file === undefined
             ? await handleApiRequest(content, request)
             : { status: 200, type: file.type, body: file.text }
@@ -102,9 +102,9 @@ export async function serveDashboard(content: DashboardContent, port: number): P
 }
 
 async function handleApiRequest(
-  content: DashboardContent,
-  { method, path, query, body }: HandlerRequest,
-): Promise<HandlerResponse | undefined> {
+  content: DashboardApiHandlers,
+  { method, path, query, body }: HttpHandlerRequest,
+): Promise<HttpHandlerResponse | undefined> {
   const service = query.get("service") ?? ""
   try {
     switch (`${method} ${path}`) {

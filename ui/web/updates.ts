@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util"
-import type { ViewModel, ServiceModel, ViewModelUpdate } from "../model/view-model.ts"
+import type { ClusterViewModel, ServiceViewModel, ViewModelUpdate } from "../model/view-model.ts"
 
 /** Publishes versions of the view model to long-polling clients. */
-export interface ViewModelUpdates {
+export interface ViewModelPublisher {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
   /**
@@ -21,7 +21,7 @@ const pollTimeoutMs = 20_000
  * Serves the view models that `build` returns to long-polling clients. `build` is first called after the first call to
  * `touch`.
  */
-export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates {
+export function startViewModelPublisher(build: () => ClusterViewModel): ViewModelPublisher {
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined
@@ -87,12 +87,12 @@ export function startViewModelUpdates(build: () => ViewModel): ViewModelUpdates 
 /** A view model, split into maps so that two versions can be compared entry by entry. */
 interface Snapshot {
   readonly atMs: number
-  readonly services: ReadonlyMap<string, ServiceModel>
+  readonly services: ReadonlyMap<string, ServiceViewModel>
   /** The fields of the view model other than its Services, by name. */
   readonly parts: ReadonlyMap<string, unknown>
 }
 
-function toSnapshot({ atMs, services, ...rest }: ViewModel): Snapshot {
+function toSnapshot({ atMs, services, ...rest }: ClusterViewModel): Snapshot {
   return {
     atMs,
     services: new Map(services.map((service) => [service.key, service])),

@@ -1,19 +1,24 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { ResolutionObservation, NeighborExchange, ProbeResult } from "../../../diagnosis/observations.ts"
+import type { NeighborResolutionObservation, NeighborExchange, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
-  type ProbeLink,
+  type ProbeNetworkInterface,
   type ProbeContext,
   sleepInProbe,
-  toProbeSystemError,
+  toProbeFailureFromErrno,
   toProbeSuccess,
   roundMs,
   combineProbeResults,
 } from "../context.ts"
-import { type NeighborResolver, openNeighborResolver, findSourceAddress, type SentRequest } from "../resolver.ts"
-import { findLeaderAddress, selectProbeLinks } from "../segments.ts"
+import {
+  type NeighborResolver,
+  openNeighborResolver,
+  findSourceAddress,
+  type SentNeighborRequest,
+} from "../resolver.ts"
+import { findLeaderAddress, selectProbeInterfaces } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
@@ -21,29 +26,31 @@ const proxyDelayMs = 850
 const promptMs = 20
 const replyTimeoutMs = 400
 
-const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly ResolutionObservation[]>>>()
+const results = new WeakMap<ProbeContext, Promise<ProbeResult<readonly NeighborResolutionObservation[]>>>()
 
 /**
  * Finds the hosts that answer ARP or NDP for the Service's addresses. If an address works, this takes one request per segment.
- * The result is cached for each `ProbeContext`, so that `probeIngress` does not repeat the requests.
+ * The result is cached for each `ProbeContext`, so that `probePortsViaLayer2` does not repeat the requests.
  */
-export function probeAddressResolution(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
+export function probeAddressResolution(
+  context: ProbeContext,
+): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
   const result = results.get(context) ?? probeAll(context)
   results.set(context, result)
   return result
 }
 
-async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly ResolutionObservation[]>> {
+async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
   if (leader?.isThisNode === true) return toProbeFailure("not-known", "the announcing node cannot probe itself")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>
-      selectProbeLinks(address, context.links, leader).map(
-        async (link): Promise<ProbeResult<ResolutionObservation[]>> => {
+      selectProbeInterfaces(address, context.links, leader).map(
+        async (link): Promise<ProbeResult<NeighborResolutionObservation[]>> => {
           const opened = openNeighborResolver(link, getIpFamily(address), context)
-          if (!opened.ok) return toProbeSystemError(opened.error)
+          if (!opened.ok) return toProbeFailureFromErrno(opened.error)
           try {
             return toProbeSuccess([await probeLink(link, address, opened.value, context)])
           } finally {
@@ -56,12 +63,12 @@ async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly Res
 }
 
 async function probeLink(
-  link: ProbeLink,
+  link: ProbeNetworkInterface,
   address: Ip,
   resolver: NeighborResolver,
   { subject: { leader }, environment }: ProbeContext,
-): Promise<ResolutionObservation> {
-  async function collect(target: Ip, sent: SentRequest, waitMs = replyTimeoutMs): Promise<NeighborExchange> {
+): Promise<NeighborResolutionObservation> {
+  async function collect(target: Ip, sent: SentNeighborRequest, waitMs = replyTimeoutMs): Promise<NeighborExchange> {
     await sleepInProbe(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)

@@ -1,12 +1,12 @@
 import type {
   ConnectionAttempt,
-  ObservedEndpoint,
+  EndpointConnectionResult,
   EndpointsObservation,
   ProbeResult,
 } from "../../../diagnosis/observations.ts"
-import type { NetworkError, Environment } from "../../../supervision/environment.ts"
+import type { NetworkError, ActorEnvironment } from "../../../supervision/environment.ts"
 import { toProbeFailure, type ProbeContext, toProbeSuccess, roundMs } from "../context.ts"
-import type { EndpointTarget } from "../messages.ts"
+import type { EndpointProbeTarget } from "../messages.ts"
 
 /** The timeout for each of the two TCP connection attempts. Reconnecting is faster than the kernel's SYN retransmission (1 s). */
 const attemptTimeoutMs = 500
@@ -19,7 +19,7 @@ export async function probeEndpoints({
   const { endpoints, omittedEndpoints } = subject
   if (!subject.ports.some(({ protocol }) => protocol === "TCP"))
     return toProbeFailure("not-applicable", "the Service has no TCP port")
-  const running = endpoints.map(async (endpoint): Promise<ObservedEndpoint> => {
+  const running = endpoints.map(async (endpoint): Promise<EndpointConnectionResult> => {
     const first = await connect(environment, endpoint)
     if (first.outcome !== "silent") return { ...endpoint, ...first }
     const second = await connect(environment, endpoint)
@@ -30,8 +30,8 @@ export async function probeEndpoints({
 }
 
 function connect(
-  { network, clock, timers }: Environment,
-  { address, port }: EndpointTarget,
+  { network, clock, timers }: ActorEnvironment,
+  { address, port }: EndpointProbeTarget,
 ): Promise<ConnectionAttempt> {
   const fromMs = clock.monotonicMs()
   return new Promise((resolve) => {

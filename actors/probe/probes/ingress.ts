@@ -1,22 +1,28 @@
-import type { PortObservation, ProbeResult } from "../../../diagnosis/observations.ts"
+import type { PortProbeResult, ProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import { probePorts } from "../handshakes.ts"
-import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
+import {
+  toProbeFailure,
+  type ProbeNetworkInterface,
+  type ProbeContext,
+  toProbeSuccess,
+  combineProbeResults,
+} from "../context.ts"
 import { openNeighborResolver, findSourceAddress } from "../resolver.ts"
-import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
+import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
 import { probeAddressResolution } from "./answerers.ts"
 
 const maxMacs = 8
 
 interface NextHop {
   readonly address: Ip
-  readonly link: ProbeLink
+  readonly link: ProbeNetworkInterface
   readonly mac: Uint8Array
 }
 
 /** Probes each port of the Service through each MAC that answers ARP or NDP, because a client may cache any of them. */
-export async function probeIngress(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
+export async function probePortsViaLayer2(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const answerers = await probeAddressResolution(context)
   if (!("observation" in answerers)) return answerers
   const nextHops = answerers.observation.flatMap((answer): NextHop[] => {
@@ -33,11 +39,11 @@ export async function probeIngress(context: ProbeContext): Promise<ProbeResult<r
  * Probes each port of the Service directly on one node that announces it by BGP. A probe through a router with ECMP could reach
  * any of the announcing nodes.
  */
-export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortObservation[]>> {
+export async function probePortsViaBgpNextHop(context: ProbeContext): Promise<ProbeResult<readonly PortProbeResult[]>> {
   const { sessions, nextHopAddresses, addresses } = context.subject
   // Probe only through the interfaces of BGP sessions. Other interfaces carry no client traffic and may drop the probe.
   const links = sessions
-    .map((session) => findRouterPath(session, context))
+    .map((session) => findNextHopToBgpPeer(session, context))
     .flatMap((path) => ("observation" in path ? path.observation.link : []))
   const [path] = nextHopAddresses
     .flatMap((text) => parseIp(text) ?? [])
@@ -61,8 +67,8 @@ export async function probeNextHop(context: ProbeContext): Promise<ProbeResult<r
 async function probeThrough(
   nextHops: readonly NextHop[],
   context: ProbeContext,
-): Promise<ProbeResult<readonly PortObservation[]>> {
-  const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortObservation[]>> => {
+): Promise<ProbeResult<readonly PortProbeResult[]>> {
+  const probes = nextHops.map(async ({ address, link, mac }): Promise<ProbeResult<readonly PortProbeResult[]>> => {
     const source = selectSourceAddress(link, getIpFamily(address), address)
     const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)
     if (!("observation" in probed)) return probed

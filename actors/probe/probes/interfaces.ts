@@ -7,7 +7,13 @@ import type {
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parseIp } from "../../../protocols/ip.ts"
-import { type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess, maxNeighborsRead } from "../context.ts"
+import {
+  type ProbeNetworkInterface,
+  type ProbeContext,
+  toProbeFailureFromErrno,
+  toProbeSuccess,
+  maxNeighborsRead,
+} from "../context.ts"
 import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
@@ -34,14 +40,14 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
     const settings = host.settings(link.name)
     // The interface was removed since it was listed.
     if (!settings.ok && settings.error.code === "ENOENT") continue
-    if (!settings.ok) return toProbeSystemError(settings.error)
+    if (!settings.ok) return toProbeFailureFromErrno(settings.error)
     const master = links.find(({ index }) => index === link.masterIndex)?.name
     interfaces.push(
       omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
     )
   }
   const neighbours = host.neighbours(maxNeighborsRead)
-  if (!neighbours.ok) return toProbeSystemError(neighbours.error)
+  if (!neighbours.ok) return toProbeFailureFromErrno(neighbours.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))
   const entries = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
     const name = names.get(interfaceIndex)
@@ -51,7 +57,10 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
   return toProbeSuccess({ interfaces, neighbours: entries.slice(0, maxNeighbours) })
 }
 
-const describeLink = ({ name, mac, loopback, up, canAnnounce, addresses }: ProbeLink, own: ReadonlySet<string>) => ({
+const describeLink = (
+  { name, mac, loopback, up, canAnnounce, addresses }: ProbeNetworkInterface,
+  own: ReadonlySet<string>,
+) => ({
   name,
   mac: loopback ? "" : formatMac(mac),
   up,

@@ -1,21 +1,21 @@
 import type {
   IngressInterface,
   ProbeResult,
-  SourceRoute,
+  ReturnRouteForPrefix,
   ReturnPathObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { parsePrefix } from "../../../protocols/prefix.ts"
-import type { HostRoute } from "../../../supervision/environment.ts"
+import type { HostRoutingTableEntry } from "../../../supervision/environment.ts"
 import {
   toProbeFailure,
-  type ProbeLink,
+  type ProbeNetworkInterface,
   type ProbeContext,
   sleepInProbe,
-  toProbeSystemError,
+  toProbeFailureFromErrno,
   toProbeSuccess,
 } from "../context.ts"
-import { aggregateSourceRoutes, pickAddressInPrefix } from "../sources.ts"
+import { aggregateReturnRoutes, pickAddressInPrefix } from "../sources.ts"
 
 const maxInterfaces = 8
 /** The maximum number of routes that are read. A node that imports routes by BGP may have 100,000. */
@@ -39,7 +39,7 @@ export async function probeReturnPath({
     return toProbeFailure("not-applicable", "rp_filter applies only to IPv4, and the Service has no IPv4 address")
   const before = host.tcpCounters().get(dropCounter) ?? 0
   const routes = host.listRoutes(maxRoutes)
-  if (!routes.ok) return toProbeSystemError(routes.error)
+  if (!routes.ok) return toProbeFailureFromErrno(routes.error)
   const names = new Map(links.map(({ index, name }) => [index, name]))
   // Do not use this node's own addresses as example clients. With kube-proxy in IPVS mode, they include all Service addresses.
   const ownAddresses = new Set(links.flatMap((link) => link.addresses.map(({ address }) => address)))
@@ -65,20 +65,23 @@ export async function probeReturnPath({
 }
 
 /** Returns true for a link that can announce by layer 2 or that carries a BGP session. */
-const isIngressLink = ({ canAnnounce, addresses }: ProbeLink, { sessions }: ProbeContext["subject"]): boolean =>
+const isIngressLink = (
+  { canAnnounce, addresses }: ProbeNetworkInterface,
+  { sessions }: ProbeContext["subject"],
+): boolean =>
   canAnnounce || sessions.some(({ transport }) => addresses.some(({ address }) => address === transport.local?.address))
 
 function listSourceRoutes(
-  routes: readonly HostRoute[],
+  routes: readonly HostRoutingTableEntry[],
   names: ReadonlyMap<number, string>,
   own: ReadonlySet<string>,
   checkReversePath: (from: string) => ReturnType<ProbeContext["host"]["accepts"]>,
-): readonly SourceRoute[] {
+): readonly ReturnRouteForPrefix[] {
   // The kernel lists the routes to a prefix by ascending metric. Reverse them, so that the Map keeps the preferred one.
   const known = new Map(routes.toReversed().map((route) => [route.prefix, route]))
   const defaultRoute = "0.0.0.0/0"
   const prefixes = [...new Set([...known.keys(), defaultRoute])].flatMap((text) => parsePrefix(text) ?? [])
-  const sources = prefixes.flatMap((prefix): SourceRoute[] => {
+  const sources = prefixes.flatMap((prefix): ReturnRouteForPrefix[] => {
     const example = pickAddressInPrefix(prefix, prefixes, own)
     const accepted = example === undefined ? undefined : checkReversePath(example)
     // Skip prefixes without a valid client address.
@@ -87,5 +90,5 @@ function listSourceRoutes(
     const returnInterface = route && names.get(route.interfaceIndex)
     return [omitUndefined({ prefix: prefix.text, accepted: accepted.value, returnInterface, gateway: route?.gateway })]
   })
-  return aggregateSourceRoutes(sources)
+  return aggregateReturnRoutes(sources)
 }

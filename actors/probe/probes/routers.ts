@@ -1,15 +1,17 @@
-import type { ProbeResult, RouterObservation } from "../../../diagnosis/observations.ts"
+import type { ProbeResult, RouterPortProbeResult } from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../../protocols/ip.ts"
-import type { SessionReport } from "../../session/messages.ts"
+import type { BgpSessionReport } from "../../session/messages.ts"
 import { probePortsWithRetry } from "./ingress.ts"
 import { toProbeFailure, type ProbeContext, toProbeSuccess, combineProbeResults } from "../context.ts"
-import { resolveNextHopMac, findRouterPath, selectSourceAddress } from "../router-path.ts"
+import { resolveNextHopMac, findNextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
 
 const maxRouters = 16
 
 /** Probes each port of the Service through each BGP peer. A router may keep a session up and still reject its routes. */
-export async function probeRouters(context: ProbeContext): Promise<ProbeResult<readonly RouterObservation[]>> {
+export async function probePortsViaBgpPeers(
+  context: ProbeContext,
+): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
   const sessions = context.subject.sessions.filter(({ state }) => state === "established")
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no established BGP session")
   return combineProbeResults(sessions.slice(0, maxRouters).map((session) => probeRouter(context, session)))
@@ -17,9 +19,9 @@ export async function probeRouters(context: ProbeContext): Promise<ProbeResult<r
 
 async function probeRouter(
   context: ProbeContext,
-  session: SessionReport,
-): Promise<ProbeResult<readonly RouterObservation[]>> {
-  const path = findRouterPath(session, context)
+  session: BgpSessionReport,
+): Promise<ProbeResult<readonly RouterPortProbeResult[]>> {
+  const path = findNextHopToBgpPeer(session, context)
   if (!("observation" in path)) return path
   const found = await resolveNextHopMac(path.observation, context)
   if (!("observation" in found)) return found
@@ -27,7 +29,7 @@ async function probeRouter(
   const mac = found.observation
   const running = context.subject.addresses
     .flatMap((text) => parseIp(text) ?? [])
-    .map(async (address): Promise<ProbeResult<readonly RouterObservation[]>> => {
+    .map(async (address): Promise<ProbeResult<readonly RouterPortProbeResult[]>> => {
       const router = gateway ?? peer
       const source = selectSourceAddress(link, getIpFamily(address), router)
       const probed = await probePortsWithRetry(link, { source, destination: address, mac }, context)

@@ -2,31 +2,37 @@ import type {
   ConnectionAttempt,
   ProbeResult,
   BgpConnectionAttempts,
-  ObservedSession,
-  SessionsObservation,
+  ObservedBgpSession,
+  BgpSessionsObservation,
 } from "../../../diagnosis/observations.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { getIpFamily } from "../../../protocols/ip.ts"
-import type { Environment } from "../../../supervision/environment.ts"
-import type { SessionReport } from "../../session/messages.ts"
-import { openHandshakeProber, type HandshakeTarget } from "../handshakes.ts"
-import { toProbeFailure, type ProbeLink, type ProbeContext, toProbeSystemError, toProbeSuccess } from "../context.ts"
-import { resolveNextHopMac, findRouterPath, type RouterPath, selectSourceAddress } from "../router-path.ts"
-import { findAlternateSource, type AddressPair } from "../alternate-source.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import type { BgpSessionReport } from "../../session/messages.ts"
+import { openHandshakeProber, type HandshakeProbeTarget } from "../handshakes.ts"
+import {
+  toProbeFailure,
+  type ProbeNetworkInterface,
+  type ProbeContext,
+  toProbeFailureFromErrno,
+  toProbeSuccess,
+} from "../context.ts"
+import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
+import { findUnconfiguredAddressPair, type SourceDestinationPair } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A port on which routers do not listen. */
 const closedPort = 1790
 
 /** Reports each BGP session, and probes the peers of those that are down. */
-export async function probeSessions(context: ProbeContext): Promise<ProbeResult<SessionsObservation>> {
+export async function probeBgpSessions(context: ProbeContext): Promise<ProbeResult<BgpSessionsObservation>> {
   const { sessions } = context.subject
   if (sessions.length === 0) return toProbeFailure("not-applicable", "this node has no BGP peer")
   const observed = await Promise.all(sessions.slice(0, maxSessions).map((session) => probeSession(session, context)))
   return toProbeSuccess({ sessions: observed })
 }
 
-async function probeSession(session: SessionReport, context: ProbeContext): Promise<ObservedSession> {
+async function probeSession(session: BgpSessionReport, context: ProbeContext): Promise<ObservedBgpSession> {
   const { name, address, port, state, sinceMs, lostMs, passwordChangedMs, lastError, transport } = session
   return omitUndefined({
     peer: name,
@@ -39,12 +45,13 @@ async function probeSession(session: SessionReport, context: ProbeContext): Prom
     authentication: transport.authentication,
     vrf: transport.vrf,
     lastError,
-    attempts: state === "established" ? undefined : await probePeer(findRouterPath(session, context), port, context),
+    attempts:
+      state === "established" ? undefined : await probePeer(findNextHopToBgpPeer(session, context), port, context),
   })
 }
 
 async function probePeer(
-  path: ProbeResult<RouterPath>,
+  path: ProbeResult<NextHopToBgpPeer>,
   port: number,
   context: ProbeContext,
 ): Promise<BgpConnectionAttempts> {
@@ -60,12 +67,12 @@ async function probePeer(
   const source = selectSourceAddress(link, getIpFamily(peer), gateway ?? peer)
   if (source === undefined)
     return failAll(toProbeFailure("not-known", `${link.name} has no source address for a probe of the peer`))
-  const tryPort = (from: AddressPair, at: number) =>
+  const tryPort = (from: SourceDestinationPair, at: number) =>
     tryHandshake(link, { ...from, port: at, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findAlternateSource(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
+    findUnconfiguredAddressPair(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
       if (pair === undefined)
         return toProbeFailure(
           "not-applicable",
@@ -84,12 +91,12 @@ async function probePeer(
 }
 
 async function tryHandshake(
-  link: ProbeLink,
-  target: HandshakeTarget,
-  environment: Environment,
+  link: ProbeNetworkInterface,
+  target: HandshakeProbeTarget,
+  environment: ActorEnvironment,
 ): Promise<ProbeResult<ConnectionAttempt>> {
   const handshakes = openHandshakeProber(link, getIpFamily(target.destination), environment)
-  if (!handshakes.ok) return toProbeSystemError(handshakes.error)
+  if (!handshakes.ok) return toProbeFailureFromErrno(handshakes.error)
   const { mac: _, outcome, ...rest } = await handshakes.value.probe(target)
   handshakes.value.close()
   return toProbeSuccess({ ...rest, outcome: outcome === "looped-back" ? "silent" : outcome })

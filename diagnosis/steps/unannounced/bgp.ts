@@ -1,17 +1,17 @@
 import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
-import type { ExclusionReason } from "../../../decisions/announcement/candidates.ts"
-import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import type { ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { CauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { findMisplacedResource } from "../../misplaced.ts"
+import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listBgpReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the decisions give no reason. */
-export function explainNoBgp(
+export function explainNoBgpAnnouncement(
   input: DiagnosisInput,
-  verdicts: readonly ServiceVerdict[],
+  verdicts: readonly AnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
   const reasons = verdicts.flatMap(listBgpReasons)
@@ -28,7 +28,7 @@ export function explainNoBgp(
       measured: describeBgpReason(conflict),
       fix: [{ text: "Set the conflicting attribute to the same value in both BGPAdvertisements", run: edit }],
     }
-  const ineligible = new Map<string, ExclusionReason>()
+  const ineligible = new Map<string, ElectionExclusionReason>()
   for (const [node, verdict] of announced.verdicts)
     for (const reason of listBgpReasons(verdict))
       if (reason.rule === "node-ineligible") ineligible.set(node, reason.reason)
@@ -58,7 +58,7 @@ function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
       fix: [{ text: "Check nodeSelectors", run: `kubectl -n ${installNamespace} edit bgppeers` }],
     }
   return (
-    findMisplacedResource(input, ["BGPPeer"], dangling?.peer) ?? {
+    findResourceInWrongNamespace(input, ["BGPPeer"], dangling?.peer) ?? {
       cause: "no-bgp-peer",
       reason:
         dangling === undefined

@@ -1,14 +1,14 @@
 import { listServingEndpoints } from "../../../decisions/announcement/endpoints.ts"
-import { describeServiceReason, type ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
-import { findMisplacedResource } from "../../misplaced.ts"
+import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { pluralize, deduplicate } from "../../text.ts"
-import { explainNoBgp } from "./bgp.ts"
-import { explainMissingInterface, explainNoLayer2 } from "./layer2.ts"
+import { explainNoBgpAnnouncement } from "./bgp.ts"
+import { explainMissingInterface, explainNoLayer2Announcement } from "./layer2.ts"
 
 /** Explains why no node announces the Service. Of several causes, returns the one to fix first. */
-export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
+export function explainUnannouncedService(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> {
   const { announced, endpoints, installNamespace, pool, configurationErrors, silentSpeakers, service } = input
   const verdicts = [...announced.verdicts.values()]
   if (verdicts.length === 0) {
@@ -38,12 +38,12 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
           text: `Create an L2Advertisement or a BGPAdvertisement in namespace ${installNamespace} with ipAddressPools: [${pool.name}]`,
         },
       ],
-      ...findMisplacedResource(input, ["L2Advertisement", "BGPAdvertisement"]),
+      ...findResourceInWrongNamespace(input, ["L2Advertisement", "BGPAdvertisement"]),
     }
   const interfaces = explainMissingInterface(input)
   if (interfaces !== undefined) return interfaces
-  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2(input, verdicts) : undefined
-  const found = byLayer2 ?? explainNoBgp(input, verdicts)
+  const byLayer2 = (pool?.l2Advertisements.length ?? 0) > 0 ? explainNoLayer2Announcement(input, verdicts) : undefined
+  const found = byLayer2 ?? explainNoBgpAnnouncement(input, verdicts)
   if (found !== undefined) return found
   return configurationErrors.length > 0
     ? explainInvalidConfiguration(input)
@@ -51,7 +51,9 @@ export function explainUnannounced(input: DiagnosisInput): Omit<DiagnosisFinding
         cause: "no-speaker",
         certainty: "probable",
         reason: "no speaker announces the address yet",
-        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeServiceReason))).join("; "),
+        measured: deduplicate(verdicts.flatMap(({ reasons }) => reasons.map(describeCommonAnnouncementReason))).join(
+          "; ",
+        ),
         fix: [{ run: `kubectl -n ${installNamespace} get pods -o wide` }],
       }
 }
@@ -67,12 +69,12 @@ const explainInvalidConfiguration = ({
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
 
-function explainForeignAddress(input: DiagnosisInput, stopped: ServiceVerdict): Omit<DiagnosisFinding, "effect"> {
+function explainForeignAddress(input: DiagnosisInput, stopped: AnnouncementVerdict): Omit<DiagnosisFinding, "effect"> {
   if (input.configurationErrors.length > 0) return explainInvalidConfiguration(input)
   return {
     cause: "address-in-no-pool",
     reason: "the address is in no pool",
-    measured: stopped.reasons.map(describeServiceReason).join("; "),
+    measured: stopped.reasons.map(describeCommonAnnouncementReason).join("; "),
     fix: [{ text: "Add the address to a pool", run: `kubectl -n ${input.installNamespace} edit ipaddresspools` }],
   }
 }

@@ -1,5 +1,5 @@
 import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
-import type { ServiceVerdict } from "../../../decisions/announcement/service.ts"
+import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
@@ -20,9 +20,9 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
 }
 
 /** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
-export function explainNoLayer2(
+export function explainNoLayer2Announcement(
   input: DiagnosisInput,
-  verdicts: readonly ServiceVerdict[],
+  verdicts: readonly AnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
   const reasons = verdicts.flatMap(listLayer2Reasons)

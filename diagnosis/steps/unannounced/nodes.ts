@@ -1,10 +1,14 @@
-import { describeExclusion, type ExclusionReason } from "../../../decisions/announcement/candidates.ts"
-import { canServe, hasLocalTrafficPolicy, listEndpointNodes } from "../../../decisions/announcement/endpoints.ts"
+import { describeElectionExclusion, type ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
+import {
+  isEndpointReadyOrServing,
+  hasLocalTrafficPolicy,
+  listEndpointNodes,
+} from "../../../decisions/announcement/endpoints.ts"
 import type { DiagnosisCause, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList, deduplicate, selectSingularOrPlural } from "../../text.ts"
 
-const getReasonKind = (exclusion: ExclusionReason): string =>
+const getReasonKind = (exclusion: ElectionExclusionReason): string =>
   typeof exclusion === "string" ? exclusion : exclusion.kind
 
 type NodeCause = Extract<
@@ -40,7 +44,7 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
  */
 export function explainIneligibleNodes(
   input: DiagnosisInput,
-  all: ReadonlyMap<string, ExclusionReason>,
+  all: ReadonlyMap<string, ElectionExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<DiagnosisFinding, "effect"> {
   const excluded = selectRelevantNodes(input, all)
@@ -55,7 +59,7 @@ export function explainIneligibleNodes(
     ...describeCause(input, cause, nodes, advertisements),
     cause,
     measured: "no node is eligible to announce the address",
-    evidence: [...excluded].slice(0, 8).map(([node, exclusion]) => `${node}: ${describeExclusion(exclusion)}`),
+    evidence: [...excluded].slice(0, 8).map(([node, exclusion]) => `${node}: ${describeElectionExclusion(exclusion)}`),
   }
 }
 
@@ -65,10 +69,10 @@ export function explainIneligibleNodes(
  */
 function selectRelevantNodes(
   { service, endpoints }: DiagnosisInput,
-  all: ReadonlyMap<string, ExclusionReason>,
-): ReadonlyMap<string, ExclusionReason> {
+  all: ReadonlyMap<string, ElectionExclusionReason>,
+): ReadonlyMap<string, ElectionExclusionReason> {
   if (!hasLocalTrafficPolicy(service)) return all
-  const hosts = [...listEndpointNodes(endpoints.filter(canServe))]
+  const hosts = [...listEndpointNodes(endpoints.filter(isEndpointReadyOrServing))]
     .map((node) => [node, all.get(node) ?? "not-a-member"] as const)
     .filter(([, reason]) => reason !== "not-covered")
   return hosts.length > 0 ? new Map(hosts) : all

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { NamespaceFacts, NodeFacts, SpeakerPodFacts, Taint } from "../../../config/facts.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, asObjectArray } from "../json.ts"
-import { getName } from "../metadata.ts"
+import { getObjectName } from "../metadata.ts"
 
 /** Extracts the fields that Troupe uses from a Node. Missing or malformed fields become empty values. */
 export function toNodeFacts(node: JsonObject): NodeFacts {
@@ -46,5 +46,5 @@ export function toNamespaceFacts(namespace: JsonObject): NamespaceFacts {
 /** Extracts the name and the IP address of a speaker Pod. Returns undefined if the Pod has no IP address yet. */
 export function toSpeakerPodFacts(pod: JsonObject): SpeakerPodFacts | undefined {
   const podIP = asString(getObjectAt(pod, "status")["podIP"])
-  return podIP === "" ? undefined : { name: getName(pod), podIP }
+  return podIP === "" ? undefined : { name: getObjectName(pod), podIP }
 }

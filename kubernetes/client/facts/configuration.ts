@@ -7,10 +7,10 @@ import type {
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { type Collection, metallbCollection } from "../collections.ts"
+import { type ResourceCollection, metallbCollection } from "../collections.ts"
 import type { Informer } from "../informer.ts"
 import type { JsonObject } from "../json.ts"
-import type { ClientLog } from "../log.ts"
+import type { ApiClientLogger } from "../log.ts"
 import { toResourceFacts } from "./resource.ts"
 
 /** The custom resources that make up the configuration, by their name in `ConfigurationFacts`. */
@@ -24,17 +24,17 @@ export const configurationCollections = (namespace: string) =>
     bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
     Exclude<keyof ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">,
-    Collection<ConfigurationKind>
+    ResourceCollection<ConfigurationKind>
   >
 
 type Resources = ReturnType<typeof configurationCollections>
-export type ResourceInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
+export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer<ResourceFacts> }
 
 /**
  * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
  * the errors and returns the last valid version.
  */
-export function createResourceReader({ kind }: Collection<ConfigurationKind>, log: ClientLog) {
+export function createCustomResourceParser({ kind }: ResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
     const facts = toResourceFacts(object, kind)
     if (facts.ok) return facts.value
@@ -48,7 +48,7 @@ export function createResourceReader({ kind }: Collection<ConfigurationKind>, lo
 
 /** Collects the cached objects into one configuration. `secrets` is undefined if Secrets are not watched. */
 export function toConfigurationFacts(
-  resources: ResourceInformers,
+  resources: ConfigurationInformers,
   nodes: Informer<NodeFacts>,
   namespaces: Informer<NamespaceFacts>,
   secrets: Informer<SecretFacts> | undefined,

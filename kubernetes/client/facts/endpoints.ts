@@ -1,11 +1,11 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { Endpoint, ServiceKey } from "../../../config/facts.ts"
+import type { EndpointSliceEntry, ServiceKey } from "../../../config/facts.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../json.ts"
 
 /** One EndpointSlice: part of a Service's endpoints. */
 export interface EndpointSliceFacts {
   readonly service: ServiceKey
-  readonly endpoints: readonly Endpoint[]
+  readonly endpoints: readonly EndpointSliceEntry[]
 }
 
 /** Extracts the fields that Troupe uses from an EndpointSlice. Returns undefined if it lacks the service-name label. */
@@ -18,7 +18,7 @@ export function toEndpointSliceFacts(slice: JsonObject): EndpointSliceFacts | un
     service: `${asString(metadata["namespace"])}/${service}`,
     endpoints: asObjectArray(slice["endpoints"]).map((endpoint) => {
       const { ready, serving } = getObjectAt(endpoint, "conditions")
-      return omitUndefined<Endpoint>({
+      return omitUndefined<EndpointSliceEntry>({
         addresses: asStringArray(endpoint["addresses"]),
         nodeName: asString(endpoint["nodeName"]) || undefined,
         tcpPorts: tcpPorts.length > 0 ? tcpPorts : undefined,

@@ -1,8 +1,8 @@
-import { setMostRecent } from "../../../common/collections.ts"
+import { setLruEntry } from "../../../common/collections.ts"
 import type { SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { type JsonObject, getObjectAt, asString } from "../json.ts"
-import { getName } from "../metadata.ts"
+import { getObjectName } from "../metadata.ts"
 
 const maxCachedPasswords = 1000
 
@@ -10,10 +10,10 @@ const maxCachedPasswords = 1000
  * Returns a function that reduces a Secret to its name, its type and, for `kubernetes.io/basic-auth`, its password. An unchanged
  * password is returned as the same JavaScript object, so recreating the Secret does not reset BGP sessions.
  */
-export function createSecretReader(): (secret: JsonObject) => SecretFacts {
+export function createPasswordSecretParser(): (secret: JsonObject) => SecretFacts {
   const last = new Map<string, SecretText>()
   return (secret) => {
-    const name = getName(secret)
+    const name = getObjectName(secret)
     const type = asString(secret["type"])
     if (type !== "kubernetes.io/basic-auth") return { name, type }
     const encoded = getObjectAt(secret, "data")["password"]
@@ -21,7 +21,7 @@ export function createSecretReader(): (secret: JsonObject) => SecretFacts {
     const text = Buffer.from(asString(encoded), "base64").toString()
     const before = last.get(name)
     const password = before?.equals(text) ? before : new SecretText(text)
-    setMostRecent(last, name, password, maxCachedPasswords)
+    setLruEntry(last, name, password, maxCachedPasswords)
     return { name, type, password }
   }
 }

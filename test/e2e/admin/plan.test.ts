@@ -3,9 +3,9 @@ import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
 import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
-import type { Plan } from "../../../admin/planning/plan.ts"
+import type { ManifestChangePlan } from "../../../admin/planning/plan.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { LabObject } from "../../../lab/kube.ts"
+import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../../../lab/layout.ts"
 import { buildLabConfiguration } from "../../../lab/objects.ts"
@@ -26,13 +26,13 @@ test("real speakers and a real router behave as explain and plan predict", async
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`plan${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    await actions.waitForRoute(lab, `${shop}/32`, names)
+    await actions.waitForBgpRoute(lab, `${shop}/32`, names)
 
     const explain = (name: string) =>
       troupe<ServiceExplanation & { readonly live: readonly { node: string; layer2: boolean; bgp: boolean }[] }>(
@@ -56,7 +56,7 @@ test("real speakers and a real router behave as explain and plan predict", async
 
     // Halve the pool, and stop announcing from two nodes.
     const [gone = "", ...rest] = names
-    const changed = buildLabConfiguration(lab.layout).flatMap((object): LabObject[] => {
+    const changed = buildLabConfiguration(lab.layout).flatMap((object): LabKubernetesObject[] => {
       const { kind, metadata } = object
       if (kind === "IPAddressPool" && metadata.name === "segment")
         return [{ ...object, spec: { addresses: ["192.0.2.207-192.0.2.219"] } }]
@@ -67,7 +67,7 @@ test("real speakers and a real router behave as explain and plan predict", async
     })
     const file = path.join(lab.layout.directory, "change.yaml")
     fs.writeFileSync(file, changed.map((object) => stringify(object)).join("---\n"))
-    const planned = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
+    const planned = await troupe<ManifestChangePlan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.true(planned.valid)
     const [forShop, forWeb] = planned.services
     t.deepEqual([forShop?.service, forWeb?.service], ["default/shop", "default/web"])
@@ -80,8 +80,8 @@ test("real speakers and a real router behave as explain and plan predict", async
     )
     await actions.waitForHttpResponse(lab, next)
     t.is(await actions.waitForArpReply(lab, next), forWeb?.announcements.layer2.after ?? "no node")
-    await actions.waitForRoute(lab, `${shop}/32`, rest)
-    const after = await troupe<Plan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
+    await actions.waitForBgpRoute(lab, `${shop}/32`, rest)
+    const after = await troupe<ManifestChangePlan>("plan", "-f", file, "--kubeconfig", getKubeconfigPath(lab.layout))
     t.deepEqual([after.services, after.objects.map(({ change }) => change)], [[], ["none", "none"]])
   } finally {
     await lab.stop()

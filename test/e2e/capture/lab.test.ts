@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { addService, applyConfiguration, waitForArpReply, waitForSpeakersToAgree } from "../../../lab/actions.ts"
+import { addService, applyLabPoolsAndPeer, waitForArpReply, waitForGossipConvergence } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -12,9 +12,9 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyConfiguration(lab)
+  await applyLabPoolsAndPeer(lab)
   const ip = await addService(lab, "web")
-  await waitForSpeakersToAgree(lab)
+  await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const read = (file: string, filter: string): string =>
     spawnSync("tcpdump", ["-n", "-r", file, ...filter.split(" ")], { encoding: "utf8" }).stdout

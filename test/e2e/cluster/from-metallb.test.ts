@@ -2,20 +2,20 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
-import { excludeLabel } from "../../../decisions/announcement/node-eligibility.ts"
+import { excludeFromLoadBalancersLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
-import { succeeds } from "../../../dev-cluster/administrator.ts"
-import { type DevCluster, startCluster } from "../../../dev-cluster/cluster.ts"
+import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
+import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
 import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
-import { findMissingRequirements } from "../../../dev-cluster/requirements.ts"
-import { startPollingClient } from "../../../dev-cluster/polling-client.ts"
+import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
+import { startHttpPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
-  addClusterService,
+  createDemoService,
   buildDemoDeployment,
-  configureCluster,
-  waitForSpeakers,
+  applyLabConfiguration,
+  waitForSpeakerRollout,
 } from "../../../dev-cluster/troupe.ts"
 import { kubernetesBuild, namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -32,7 +32,7 @@ const waiting = ["--wait", "--timeout=150s"]
 /** The user's resources, which an install, an upgrade or an uninstall must not change. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
 
-const missing = await findMissingRequirements()
+const missing = await findMissingDevClusterRequirements()
 const withCluster = requires(namespaces, kubernetesBuild, () => missing)
 const metallbImage = "metallb.invalid/speaker:v0.16.1"
 const scratch = mkdtempSync(path.join(tmpdir(), "troupe-installed-metallb-"))
@@ -66,7 +66,7 @@ async function objectsOfTheUser(): Promise<string> {
 
 /** Sends ten requests a second to each address during `work` and for some seconds afterwards. Asserts that none fails. */
 async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>): Promise<void> {
-  const clients = [web.ipv4, web.ipv6].map((ip) => startPollingClient(cluster.layout.client.namespace, ip))
+  const clients = [web.ipv4, web.ipv6].map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
     for (const { results } of clients) await pollUntil("the first answer", 10_000, async () => results.length > 0)
     await work()
@@ -83,7 +83,7 @@ async function nothingIsLost(t: ExecutionContext, work: () => Promise<unknown>):
 }
 
 test("a release with MetalLB's names, labels, selectors and definitions is installed", async (t) => {
-  cluster = await startCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
+  cluster = await startDevCluster({ name: `from${process.pid}`, nodes: 2, onProgress: (line) => t.log(line) })
   // migrate check distinguishes MetalLB from Troupe by the image name.
   for (const { name } of cluster.layout.nodes)
     await cluster.inNode(name, "ctr", ["--namespace=k8s.io", "images", "tag", getImageName(), metallbImage])
@@ -99,8 +99,8 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
-  await configureCluster(cluster)
-  web = await addClusterService(cluster, "web")
+  await applyLabConfiguration(cluster)
+  web = await createDemoService(cluster, "web")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
@@ -138,10 +138,10 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   const addFlag = [{ op: "add", path: "/spec/template/spec/containers/0/args/-", value: "--ml-wan-config" }]
   await inSystem("patch", "daemonset/metallb-speaker", "--type=json", `--patch=${JSON.stringify(addFlag)}`)
   await addPrometheusRule("sessions", "metallb_bgp_session_up == 0", "frrk8s_bfd_session_up == 0")
-  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}=`])
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeFromLoadBalancersLabel}=`])
 
   const { code, out } = await runTroupe("migrate", "check")
-  await cluster.kubectl(["label", "nodes", "--all", `${excludeLabel}-`])
+  await cluster.kubectl(["label", "nodes", "--all", `${excludeFromLoadBalancersLabel}-`])
   t.is(code, 2, out)
   const sections = out.split("\n\n").map((section) => section.replaceAll(/\s+/g, " "))
   const section = (title: string) => sections.find((text) => text.startsWith(title)) ?? ""
@@ -162,7 +162,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
   t.notRegex(rendered, /image: .*v0\.13\.12/)
 
   await helm("rollback", "1")
-  await waitForSpeakers(cluster)
+  await waitForSpeakerRollout(cluster)
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
 })
 
@@ -211,7 +211,7 @@ const addressesOfServices = () => cluster.kubectl(["get", "services", "--output=
 test("as a subchart: migrate check says to change the dependency, and nothing is lost there and back", async (t) => {
   const before = { web, objects }
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
-  web = await addClusterService(cluster, "of-parent", "parent")
+  web = await createDemoService(cluster, "of-parent", "parent")
   for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
@@ -227,7 +227,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
 
   await nothingIsLost(t, async () => {
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
-    await waitForSpeakers(cluster)
+    await waitForSpeakerRollout(cluster)
     t.regex(
       await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
       /--ignore-exclude-lb/,
@@ -258,8 +258,8 @@ async function removeReleaseAndCrds(): Promise<void> {
 }
 
 async function expectWorkingService(t: ExecutionContext): Promise<void> {
-  await pollUntil("the pool", 60_000, () => succeeds(inSystem("get", "ipaddresspool", "from-values")))
-  const { ipv4 } = await addClusterService(cluster, "web")
+  await pollUntil("the pool", 60_000, () => didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")))
+  const { ipv4 } = await createDemoService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
   await waitForAllBackends(cluster, ipv4)
 }

@@ -1,5 +1,5 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
-import type { LabObject } from "../../../lab/kube.ts"
+import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import type { LabLayout } from "../../../lab/layout.ts"
 import { systemNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -9,10 +9,10 @@ export interface BrokenService {
   readonly cause: DiagnosisCause
   /** The expected first line after the name. `ADDRESS` is a placeholder for the Service's address. */
   readonly line: string
-  readonly objects: readonly LabObject[]
+  readonly objects: readonly LabKubernetesObject[]
 }
 
-const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): LabObject => ({
+const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): LabKubernetesObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
   metadata: { name, namespace: systemNamespace },
@@ -20,16 +20,16 @@ const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"):
 })
 
 /** A pool without automatic assignment. */
-export const pool = (name: string, address: string, more: object = {}): LabObject =>
+export const pool = (name: string, address: string, more: object = {}): LabKubernetesObject =>
   custom("IPAddressPool", name, { addresses: [address], autoAssign: false, ...more })
 
-export const layer2 = (name: string, more: object = {}): LabObject =>
+export const layer2 = (name: string, more: object = {}): LabKubernetesObject =>
   custom("L2Advertisement", name, { ipAddressPools: [name], ...more })
 
-export const bgp = (name: string, more: object = {}): LabObject =>
+export const bgp = (name: string, more: object = {}): LabKubernetesObject =>
   custom("BGPAdvertisement", name, { ipAddressPools: [name], ...more })
 
-export const peer = (name: string, more: object): LabObject =>
+export const peer = (name: string, more: object): LabKubernetesObject =>
   custom("BGPPeer", name, { myASN: 64512, peerASN: 64999, ...more }, "v1beta2")
 
 interface ServiceOptions {
@@ -42,7 +42,7 @@ interface ServiceOptions {
 export const service = (
   name: string,
   { annotations = {}, labels = {}, spec = {} }: ServiceOptions = {},
-): LabObject => ({
+): LabKubernetesObject => ({
   apiVersion: "v1",
   kind: "Service",
   metadata: {
@@ -60,7 +60,7 @@ interface At {
   readonly ready?: boolean
 }
 
-export const slice = (name: string, endpoints: readonly At[], port = 80): LabObject => ({
+export const slice = (name: string, endpoints: readonly At[], port = 80): LabKubernetesObject => ({
   apiVersion: "discovery.k8s.io/v1",
   kind: "EndpointSlice",
   metadata: { name: `${name}-own`, namespace: "default", labels: { "kubernetes.io/service-name": name } },

@@ -4,7 +4,7 @@ import { reachableCondition } from "../../../decisions/service-conditions.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
 import * as actions from "../../../lab/actions.ts"
-import { getNodeHost, type Lab, startLab } from "../../../lab/lab.ts"
+import { getLabNode, type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -20,12 +20,12 @@ test("diagnose names each injected fault", async (t) => {
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`diagnose${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.waitForRoute(lab, `${shop}/32`, nodes)
+    await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
     const withoutReply = await withoutReplies(lab)
     if (only === undefined) await sideBySide(t, lab)
     await oneByOne(t, lab, web, withoutReply)
@@ -81,7 +81,7 @@ async function oneByOne(
   withoutReply: () => Promise<string>,
 ): Promise<void> {
   const name = await actions.waitForArpReply(lab, web)
-  const leader = getNodeHost(lab.layout, name)
+  const leader = getLabNode(lab.layout, name)
   const other = lab.layout.nodes.find((node) => node !== leader) ?? leader
   const wrong: string[] = []
   const faults = Object.entries(injectedFaults({ lab, web, leader, other }))

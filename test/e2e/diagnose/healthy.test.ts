@@ -4,9 +4,9 @@ import type { ExecutionContext } from "ava"
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import * as actions from "../../../lab/actions.ts"
-import type { LabObject } from "../../../lab/kube.ts"
+import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
@@ -25,9 +25,9 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
   t.timeout(60_000)
   const lab = await startLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
+    await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
-    await actions.waitForRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
+    await actions.waitForBgpRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
   } finally {
     await lab.stop()
@@ -38,14 +38,14 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`healthy${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     await actions.addDualStackService(lab, "pair")
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
-    await actions.waitForRoute(lab, `${shop}/32`, nodes)
+    await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
     for (const server of await Promise.all(lab.layout.nodes.map((node) => listen(node, 53))))
       t.teardown(() => void server.kill())
     const shapes = otherShapes()
@@ -60,7 +60,7 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await actions.waitForArpReply(lab, web, { not: leader })
     await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
     lab.startSpeaker(leader)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.waitForGossipConvergence(lab)
     await actions.waitForNodeToAnswer(lab, web, leader)
 
     const routes = Array.from({ length: 231 }, (_, i) => `route replace local 192.0.2.${20 + i} dev lo`)
@@ -132,8 +132,8 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
 }
 
 /** Returns two Services that share an address, and one with the traffic policy Local. */
-function otherShapes(): readonly LabObject[] {
-  const sharing = (name: string, protocol: "TCP" | "UDP"): LabObject => {
+function otherShapes(): readonly LabKubernetesObject[] {
+  const sharing = (name: string, protocol: "TCP" | "UDP"): LabKubernetesObject => {
     const one = buildService(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
@@ -158,7 +158,7 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
     t.is(without?.state, "unknown")
     t.regex(without?.line ?? "", /the network was not probed .*you may not forward ports to Pods of metallb-system/)
     for (const { name } of lab.layout.nodes)
-      gateway.forwards.set(`speaker-${name}`, getDebugSocketPath(lab.layout, name))
+      gateway.forwards.set(`speaker-${name}`, getLabDebugSocketPath(lab.layout, name))
     const [found] = await runDiagnose()
     t.is(found?.state, "works", found?.line)
   } finally {

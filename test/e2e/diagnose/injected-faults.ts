@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { Lab } from "../../../lab/lab.ts"
-import type { Host } from "../../../lab/layout.ts"
+import type { LabHost } from "../../../lab/layout.ts"
 import { routerAsn } from "../../../lab/layout.ts"
 import { buildService, systemNamespace } from "../../../lab/objects.ts"
 import { runProgram } from "../../../lab/run.ts"
@@ -24,11 +24,11 @@ interface Where {
   /** The address that is announced by layer 2. */
   readonly web: string
   /** The node that announces `web`, and another node. */
-  readonly leader: Host
-  readonly other: Host
+  readonly leader: LabHost
+  readonly other: LabHost
 }
 
-export async function sh(host: Host, script: string): Promise<void> {
+export async function sh(host: LabHost, script: string): Promise<void> {
   // A test's PATH begins with the programs of npm packages, and one of them is called nft.
   const own = `export PATH=/usr/sbin:/usr/bin:/sbin:/bin\n${script}`
   const ran = await runProgram("ip", ["netns", "exec", host.namespace, "sh", "-ec", own])
@@ -37,7 +37,7 @@ export async function sh(host: Host, script: string): Promise<void> {
 
 /** Returns functions that add and remove a firewall rule. */
 export const rule = (
-  host: Host,
+  host: LabHost,
   family: "bridge" | "inet",
   hook: "forward" | "input",
   text: string,

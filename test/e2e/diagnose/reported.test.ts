@@ -19,8 +19,8 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`reported${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await actions.applyConfiguration(lab)
-  await actions.waitForSpeakersToAgree(lab)
+  await actions.applyLabPoolsAndPeer(lab)
+  await actions.waitForGossipConvergence(lab)
   const faults = Object.entries(reportedFaults(lab.layout))
   t.true(faults.filter(([, { report }]) => report !== undefined).length >= 20)
   for (const [i, [name, { build }]] of faults.entries()) {
@@ -30,7 +30,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
   }
   // The daemons handle changes in order, so they have seen all faults when they announce this Service.
   const last = await actions.addService(lab, "contested", "routed")
-  await actions.waitForRoute(
+  await actions.waitForBgpRoute(
     lab,
     `${last}/32`,
     lab.layout.nodes.map(({ name }) => name),

@@ -1,11 +1,11 @@
 // The leader is killed three times while a client sends an ARP request every 10 ms.
 import { setTimeout } from "node:timers/promises"
 import type { ExecutionContext } from "ava"
-import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { reconstructState } from "../../../actors/history/historical-state.ts"
+import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import { reconstructStateFromHistory } from "../../../actors/history/historical-state.ts"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { addService, applyConfiguration } from "../../../lab/actions.ts"
+import { addService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -17,7 +17,7 @@ live("the history records the node and time of three fail-overs, and survives ki
   t.timeout(300_000)
   const lab = await startLab(createLabLayout(`history-${process.pid}`, 3), { report: () => undefined })
   t.teardown(() => lab.stop())
-  await applyConfiguration(lab)
+  await applyLabPoolsAndPeer(lab)
   const ip = await addService(lab, "web")
   const client = probe(lab, ip)
   t.teardown(() => client.stop())
@@ -53,18 +53,18 @@ async function waitForSteadyState(lab: Lab): Promise<void> {
   await setTimeout(1500)
 }
 
-async function history(lab: Lab, ip: string): Promise<readonly SourcedHistoryEntry[]> {
+async function history(lab: Lab, ip: string): Promise<readonly HistoryEntryWithSource[]> {
   const { out } = await troupe(["history", ip, "--lab", lab.layout.name, "-o", "json"]).ended
-  return JSON.parse(out) as SourcedHistoryEntry[]
+  return JSON.parse(out) as HistoryEntryWithSource[]
 }
 
 /**
  * Asserts that the history has each change that the client saw: a take-over within 100 ms, and a return within 300 ms.
  * A return is recorded when it is decided, before the layer 2 thread has applied it.
  */
-function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly SourcedHistoryEntry[]): void {
+function agrees(t: ExecutionContext, client: Prober, ip: string, entries: readonly HistoryEntryWithSource[]): void {
   const wallMs = Date.now() - monotonicMs()
-  const answers = (atMs: number) => reconstructState(entries, atMs).addresses.get(ip)?.layer2
+  const answers = (atMs: number) => reconstructStateFromHistory(entries, atMs).addresses.get(ip)?.layer2
   const moves = entries.filter(({ atMs }) => answers(atMs) !== answers(atMs - 1))
   // When a leader returns, both nodes answer until the hand-over ends. Its first reply counts.
   const stableChanges = client.changes.filter(({ atMs }, i) => (client.changes[i + 1]?.atMs ?? Infinity) - atMs > 200)

@@ -5,7 +5,7 @@ import path from "node:path"
 import test from "ava"
 import { build } from "esbuild"
 import { buildImage } from "../../../deploy/image/image.ts"
-import { entrypoint } from "../../../deploy/image/program.ts"
+import { imageEntrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { namespaces } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -130,7 +130,7 @@ live("the programs in the manifests start without privileges", (t) => {
   }
   // As MetalLB's operator starts them: with flags, and without a command.
   const inPod = (variable?: string) =>
-    runContainer(omitUndefined({ root: roots.amd64, args: [...entrypoint, "--help"], variable })).output
+    runContainer(omitUndefined({ root: roots.amd64, args: [...imageEntrypoint, "--help"], variable })).output
   t.regex(inPod("METALLB_DEPLOYMENT=controller"), /^troupe controller: /)
   t.regex(inPod("METALLB_NODE_NAME=node-1"), /^troupe speaker: /)
   t.regex(inPod(), /^Usage: troupe /)

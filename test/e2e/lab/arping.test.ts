@@ -11,8 +11,8 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
   t.timeout(180_000)
   const lab = await startLab(createLabLayout(`arping${process.pid}`, 3), { report: () => undefined })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
       const ip = await actions.addService(lab, name)

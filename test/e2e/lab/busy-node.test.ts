@@ -2,7 +2,12 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import fs from "node:fs"
 import { setTimeout } from "node:timers/promises"
-import { addService, waitForHttpResponse, applyConfiguration, waitForSpeakersToAgree } from "../../../lab/actions.ts"
+import {
+  addService,
+  waitForHttpResponse,
+  applyLabPoolsAndPeer,
+  waitForGossipConvergence,
+} from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { buildService } from "../../../lab/objects.ts"
@@ -30,9 +35,9 @@ test("three speakers and two busy programs share one CPU without starvation", as
   const hogs: ChildProcess[] = []
   const lab = await startLab(createLabLayout(`busy-${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyConfiguration(lab)
+    await applyLabPoolsAndPeer(lab)
     const ip = await addService(lab, "web")
-    await waitForSpeakersToAgree(lab)
+    await waitForGossipConvergence(lab)
     await waitForHttpResponse(lab, ip)
     for (let i = 0; i < 2; i++)
       hogs.push(spawn("timeout", ["60", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }))

@@ -3,13 +3,13 @@ import { load } from "../../support/lab/load.ts"
 import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import {
   addService,
-  applyConfiguration,
+  applyLabPoolsAndPeer,
   waitForArpReply,
-  waitForRoute,
-  waitForSpeakersToAgree,
+  waitForBgpRoute,
+  waitForGossipConvergence,
 } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -20,19 +20,19 @@ test("no new request is lost under load when the leader is drained and its succe
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
-    await applyConfiguration(lab)
+    await applyLabPoolsAndPeer(lab)
     const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
-    await waitForSpeakersToAgree(lab)
+    await waitForGossipConvergence(lab)
     const leader = await waitForArpReply(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)
-    if (lab.hasRouter) await waitForRoute(lab, routed, [leader, ...others])
-    const statusOf = (node: string) => requestDrain(getDebugSocketPath(lab.layout, node), "status", false)
+    if (lab.hasRouter) await waitForBgpRoute(lab, routed, [leader, ...others])
+    const statusOf = (node: string) => requestDrain(getLabDebugSocketPath(lab.layout, node), "status", false)
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
     await pollUntil("the first answer", 30_000, async () => requests.isAnswered())
     await setTimeout(500)
 
-    await requestDrain(getDebugSocketPath(lab.layout, leader), "drain", false)
+    await requestDrain(getLabDebugSocketPath(lab.layout, leader), "drain", false)
     const drained = await pollUntil("the drain", 20_000, async () => {
       const status = await statusOf(leader)
       return status.done ? status : undefined
@@ -41,8 +41,8 @@ test("no new request is lost under load when the leader is drained and its succe
     t.not(next, leader)
     t.is(await waitForArpReply(lab, ip), next)
     if (lab.hasRouter) {
-      await waitForRoute(lab, routed, others)
-      const status = await fetchSpeakerStatus(getDebugSocketPath(lab.layout, leader))
+      await waitForBgpRoute(lab, routed, others)
+      const status = await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, leader))
       t.deepEqual(
         status?.sessions.map(({ state, prefixesSent, downs }) => [state, prefixesSent, downs]),
         [["established", 0, 0]],

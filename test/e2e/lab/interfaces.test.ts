@@ -1,10 +1,10 @@
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
-import { type Host, createLabLayout } from "../../../lab/layout.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { type LabHost, createLabLayout } from "../../../lab/layout.ts"
 import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
-import type { Program } from "../../../lab/processes.ts"
+import type { SupervisedProgram } from "../../../lab/processes.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { labTest } from "../../support/lab/support.ts"
@@ -32,7 +32,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
   try {
     await addSecondSegment(lab)
     const ours = lab.layout.nodes.slice(0, metallb === undefined ? 4 : 2)
-    const start = (host: Host) => {
+    const start = (host: LabHost) => {
       if (ours.includes(host) || metallb === undefined) lab.startSpeaker(host.name)
       else lab.processes.start(metallbSpeaker(lab, host, metallb))
     }
@@ -91,7 +91,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
 
 /** Returns the speakers that take part in the node's elections. */
 async function ringOf({ layout }: Lab, node: string): Promise<readonly string[]> {
-  const status = await fetchSpeakerStatus(getDebugSocketPath(layout, node)).catch(() => undefined)
+  const status = await fetchSpeakerStatus(getLabDebugSocketPath(layout, node)).catch(() => undefined)
   return !status || typeof status.gossip === "string" ? [] : status.gossip.speakers
 }
 
@@ -153,7 +153,7 @@ async function configure(lab: Lab): Promise<void> {
   }
 }
 
-function metallbSpeaker({ layout }: Lab, { name, namespace, address }: Host, program: string): Program {
+function metallbSpeaker({ layout }: Lab, { name, namespace, address }: LabHost, program: string): SupervisedProgram {
   return {
     name,
     namespace,

@@ -3,7 +3,7 @@ import { fetchActorTree, killActor } from "../../../admin/connect/debug-client.t
 import * as actions from "../../../lab/actions.ts"
 import { listActorPaths } from "../../../lab/interact.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { watchRouterLog } from "../../../lab/router-log.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -15,14 +15,14 @@ test("killing any actor or thread leaves every address where it was and traffic 
   t.timeout(400_000)
   const lab = await startLab(createLabLayout(`kill${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const web = await actions.addService(lab, "web")
     const { ipv4: shop, ipv6: shop6 } = await actions.addDualStackService(lab, "shop", "routed")
     const prefixes = [`${shop}/32`, `${shop6}/128`]
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names)
+    for (const prefix of prefixes) await actions.waitForBgpRoute(lab, prefix, names)
     const atRouter = watchRouterLog(lab.layout, prefixes)
     const other = names.find((name) => name !== leader) ?? ""
     let killed = 0
@@ -36,7 +36,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
         t.is(await actions.readServiceAddress(lab, "shop"), shop, what)
         // A standby may answer while the leader's thread is down. The address returns afterwards.
         t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader, what)
-        for (const prefix of prefixes) await actions.waitForRoute(lab, prefix, names, 20_000)
+        for (const prefix of prefixes) await actions.waitForBgpRoute(lab, prefix, names, 20_000)
         // Graceful restart: the router keeps the routes of a session that comes back.
         t.deepEqual(atRouter().changes, [], what)
         t.regex(await actions.waitForHttpResponse(lab, shop, 10_000), /answers at/, what)
@@ -58,7 +58,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
 
 async function kill(lab: Lab, process: string, path: string): Promise<true | undefined> {
   try {
-    await killActor(getDebugSocketPath(lab.layout, process), path)
+    await killActor(getLabDebugSocketPath(lab.layout, process), path)
     return true
   } catch (error) {
     if (error instanceof UserError && error.message.startsWith("no actor at")) return undefined
@@ -67,5 +67,5 @@ async function kill(lab: Lab, process: string, path: string): Promise<true | und
 }
 
 async function paths(lab: Lab, process: string): Promise<string[]> {
-  return listActorPaths((await fetchActorTree(getDebugSocketPath(lab.layout, process))).tree)
+  return listActorPaths((await fetchActorTree(getLabDebugSocketPath(lab.layout, process))).tree)
 }

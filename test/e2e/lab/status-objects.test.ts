@@ -1,5 +1,5 @@
 import * as actions from "../../../lab/actions.ts"
-import type { LabObject } from "../../../lab/kube.ts"
+import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -11,13 +11,13 @@ test("status objects match the network, also after the leader is killed", async 
   t.timeout(240_000)
   const lab = await startLab(createLabLayout(`status${process.pid}`, 3), { report: (line) => t.log(line) })
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const web = await actions.addService(lab, "web")
     const shop = await actions.addService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
-    await actions.waitForRoute(lab, `${shop}/32`, names)
+    await actions.waitForBgpRoute(lab, `${shop}/32`, names)
     await pollUntil("the leader in the API", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
     await pollUntil("its Pod as the owner", 30_000, async () => (await owners(lab)) === `Pod speaker-${leader}`)
     const routers = names.map((name) => `shop@${name} router`).join()
@@ -36,7 +36,7 @@ test("status objects match the network, also after the leader is killed", async 
   }
 })
 
-const objects = (lab: Lab, plural: string): Promise<readonly LabObject[]> =>
+const objects = (lab: Lab, plural: string): Promise<readonly LabKubernetesObject[]> =>
   lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/metallb-system/${plural}`)
 
 const owners = async (lab: Lab): Promise<string> =>

@@ -4,8 +4,8 @@ import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { addService, applyConfiguration } from "../../../lab/actions.ts"
-import { getNodeHost, type Lab, startLab } from "../../../lab/lab.ts"
+import { addService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
+import { getLabNode, type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runIpBatch } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -34,7 +34,7 @@ async function waitForSteadyState(): Promise<void> {
 async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
   lab = await startLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
-  await applyConfiguration(lab)
+  await applyLabPoolsAndPeer(lab)
   prober = probe(lab, await addService(lab, "web"))
   await waitForSteadyState()
   leader = await pollUntil("an answer", 30_000, async () => prober.now())
@@ -103,7 +103,7 @@ live(
     t.timeout(5 * minutes)
     await ensureLab()
     const taken = logged("takeOver").length
-    const { address } = getNodeHost(lab.layout, leader)
+    const { address } = getLabNode(lab.layout, leader)
     for (const { name, namespace } of lab.layout.nodes) {
       const to = name === leader ? "" : `to ${address} `
       const rules = ["udp", "tcp"].map((protocol) => `rule add ${to}ipproto ${protocol} dport 7946 blackhole`)

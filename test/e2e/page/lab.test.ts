@@ -24,8 +24,8 @@ test("the page shows an address move with its history, explains a Service, and f
     startBrowser(),
   ])
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const { ipv4 } = await actions.addDualStackService(lab, "web")
     for (const other of ["api", "mail"]) await actions.addDualStackService(lab, other)
     await actions.addDualStackService(lab, "shop", "routed")
@@ -61,7 +61,7 @@ test("the page shows an address move with its history, explains a Service, and f
       late.push(performance.now() - movedMs)
       if ((late.at(-1) ?? 0) < 1_000) break
       lab.startSpeaker(from)
-      await actions.waitForSpeakersToAgree(lab)
+      await actions.waitForGossipConvergence(lab)
       from = await actions.waitForArpReply(lab, ipv4)
     }
     t.log(`the map shows a move after ${late.map((ms) => ms.toFixed(0)).join(", ")} ms`)

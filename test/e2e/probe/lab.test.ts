@@ -1,10 +1,10 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
 import type { ObservationByProbe, ProbeName } from "../../../diagnosis/observations.ts"
-import { requestProbe } from "../../../admin/connect/debug-client.ts"
+import { requestServiceProbes } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -20,11 +20,11 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   const options = { speakerFlags: ["--layer2-liveness=false"] }
   const lab = await startLab(createLabLayout(`probe${process.pid}`, 3), { report: () => undefined }, options)
   try {
-    await actions.applyConfiguration(lab)
-    await actions.waitForSpeakersToAgree(lab)
+    await actions.applyLabPoolsAndPeer(lab)
+    await actions.waitForGossipConvergence(lab)
     const { ipv4: web, ipv6: web6 } = await actions.addDualStackService(lab, "web", "segment")
     const shop = await actions.addService(lab, "shop", "routed")
-    await actions.waitForRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
+    await actions.waitForBgpRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
     const leader = await actions.waitForArpReply(lab, web)
     const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
     const macOf = (node: string) => [...lab.macs].find(([, name]) => name === node)?.[0]
@@ -178,7 +178,7 @@ async function see<Name extends ProbeName>(
   service: string,
   name: Name,
 ): Promise<ObservationByProbe[Name]> {
-  const { answers } = await requestProbe(getDebugSocketPath(lab.layout, node), service, [name])
+  const { answers } = await requestServiceProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation
   throw new Error(`${node}, ${name}: ${JSON.stringify(result)}`)

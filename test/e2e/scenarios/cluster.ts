@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import type { ApiRequest, Cluster } from "../../../kubernetes/client/cluster.ts"
+import type { ApiRequest, ApiServerClient } from "../../../kubernetes/client/cluster.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { loadCluster } from "../../../kubernetes/client/load.ts"
-import { type RunResult, runProgram } from "../../../lab/run.ts"
+import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
+import { type ProgramRunResult, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Account, Daemons, timeoutMs } from "./daemons.ts"
@@ -21,12 +21,12 @@ const main = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 export class ScenarioCluster {
   readonly server: Server
   readonly directory: string
-  readonly #cluster: Cluster
+  readonly #cluster: ApiServerClient
   readonly daemons: Daemons
   /** True if this run created the namespaces. */
   #ours = false
 
-  private constructor(server: Server, directory: string, cluster: Cluster) {
+  private constructor(server: Server, directory: string, cluster: ApiServerClient) {
     this.server = server
     this.directory = directory
     this.#cluster = cluster
@@ -35,7 +35,7 @@ export class ScenarioCluster {
 
   /** Applies with kubectl everything that must exist before the controller starts. Stops the server on failure. */
   static async start(server: Server): Promise<ScenarioCluster> {
-    const cluster = await loadCluster({ kubeconfig: server.kubeconfig })
+    const cluster = await loadApiServerClient({ kubeconfig: server.kubeconfig })
     if (!cluster.ok) {
       await server.stop()
       throw new Error(cluster.error)
@@ -75,7 +75,7 @@ export class ScenarioCluster {
     this.#ours = true
   }
 
-  readonly kubectl = (line: string | readonly string[], input?: string): Promise<RunResult> => {
+  readonly kubectl = (line: string | readonly string[], input?: string): Promise<ProgramRunResult> => {
     const args = typeof line === "string" ? line.split(" ") : line
     const own = ["--kubeconfig", this.server.kubeconfig, "--cache-dir", path.join(this.directory, "kubectl-cache")]
     const options = omitUndefined({ timeoutMs, input })
@@ -181,7 +181,7 @@ export class ScenarioCluster {
     pollUntil(`the Event ${text}`, timeoutMs, async () => (await this.events(name, namespace)).includes(text))
 
   /** Runs the `troupe` command. */
-  readonly troupe = (...args: readonly string[]): Promise<RunResult> =>
+  readonly troupe = (...args: readonly string[]): Promise<ProgramRunResult> =>
     new Promise((resolve) => {
       const line = [main, ...args, "--kubeconfig", this.server.kubeconfig]
       execFile(process.execPath, line, { timeout: timeoutMs }, (error, out, output) =>

@@ -1,8 +1,8 @@
 import { splitBrainCondition } from "../../../decisions/service-conditions.ts"
-import type { ServiceFinding } from "../../../config/cluster-api.ts"
+import type { DetectedServiceProblem } from "../../../config/cluster-api.ts"
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { isObject, asArray, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { loadCluster } from "../../../kubernetes/client/load.ts"
+import { loadApiServerClient } from "../../../kubernetes/client/load.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { memoryLog } from "../../support/kubernetes/client/fake-api.ts"
 import { timeoutMs } from "./daemons.ts"
@@ -17,7 +17,7 @@ export const conditionScenarios: readonly Scenario[] = [
     name: "a speaker's role allows it to report a split brain, and only the controller may set the Service's condition",
     async run(t, cluster) {
       const { apply, gets, read, ok } = cluster
-      const connection = await loadCluster({ kubeconfig: await cluster.kubeconfigOf("speaker") })
+      const connection = await loadApiServerClient({ kubeconfig: await cluster.kubeconfigOf("speaker") })
       if (!connection.ok) throw new Error(connection.error)
       const log = memoryLog()
       const api = createClusterApi(connection.value, { namespace: installNamespace, log })
@@ -42,7 +42,8 @@ export const conditionScenarios: readonly Scenario[] = [
         timeoutMs,
         async () => (await now()).of(assigned)?.["status"] === "False",
       )
-      const report = (...findings: readonly ServiceFinding[]) => api.reportServices({ nodeName: "node-1", findings })
+      const report = (...findings: readonly DetectedServiceProblem[]) =>
+        api.reportServices({ nodeName: "node-1", findings })
       const { uid } = await now()
       if (cluster.server.users) {
         const body = { status: { loadBalancer: { ingress: [{ ip: "192.0.2.66" }] } } }

@@ -3,9 +3,9 @@ import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { addService, applyConfiguration } from "../../../lab/actions.ts"
+import { addService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runIpBatch } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -26,7 +26,12 @@ test.after.always(async () => {
 
 function statusOf(of: Lab, node: string): Promise<SpeakerStatus | undefined> {
   return new Promise((resolve) => {
-    const at = { socketPath: getDebugSocketPath(of.layout, node), path: "/debug/status", timeout: 2000, agent: false }
+    const at = {
+      socketPath: getLabDebugSocketPath(of.layout, node),
+      path: "/debug/status",
+      timeout: 2000,
+      agent: false,
+    }
     const request = http.get(at, (response) => {
       let body = ""
       response.setEncoding("utf8").on("data", (text: string) => {
@@ -46,7 +51,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const speakerFlags = [`--witness=${redis.url}`, `--witness-password-file=${password}`, "--witness-prefix=lab:"]
   const it = await startLab(createLabLayout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
   lab = it
-  await applyConfiguration(it)
+  await applyLabPoolsAndPeer(it)
   const address = await addService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
   const witnesses = async () =>

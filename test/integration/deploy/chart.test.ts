@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
-import { getEffectiveValue, predictSettings, readSettings } from "../../../cli/migrate/settings.ts"
+import { getSettingOrDefault, predictDaemonSettings, readDaemonSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/json.ts"
@@ -233,13 +233,20 @@ test("migrate check predicts the flags and variables of the chart and of the man
       ? await render({ release: "prod", values })
       : metallbComponents.flatMap((name) => manifestsIn(read(`../../../deploy/${name}.yaml`)))
     for (const component of metallbComponents) {
-      const actual = readSettings(
+      const actual = readDaemonSettings(
         component,
         objects.map((object) => findDaemonContainer(object, component)).find(Boolean) ?? {},
       )
-      const predicted = predictSettings(component, values && { releaseName: "prod", chartName: "metallb", values })
+      const predicted = predictDaemonSettings(
+        component,
+        values && { releaseName: "prod", chartName: "metallb", values },
+      )
       for (const setting of [...actual.keys(), ...predicted.keys()])
-        t.is(getEffectiveValue(component, predicted, setting), getEffectiveValue(component, actual, setting), setting)
+        t.is(
+          getSettingOrDefault(component, predicted, setting),
+          getSettingOrDefault(component, actual, setting),
+          setting,
+        )
     }
   }
 })

@@ -1,5 +1,5 @@
 import type { ExecutionContext } from "ava"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { helmProgram } from "../../support/prerequisites.ts"
@@ -17,7 +17,7 @@ async function cluster(
   known: typeof customResourceDefinitions = [],
 ) {
   const installNamespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }
-  const server = await startEmbeddedApi({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
+  const server = await startEmbeddedApiServer({ listen: [{}], definitions: known, seeds: [installNamespace, ...seeds] })
   t.teardown(() => server.close())
   return server.url
 }

@@ -6,12 +6,12 @@ import {
 } from "../../../actors/bfd/messages.ts"
 import type { BfdPathStates } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
-import { getThreadModule } from "../../../daemon/threads/thread.ts"
-import { createDescriptorTable } from "../../../io/descriptors.ts"
+import { getThreadModuleUrl } from "../../../daemon/threads/thread.ts"
+import { createFileDescriptorTable } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { startSystem, type System } from "../../../supervision/system.ts"
+import { startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 /** The path to one BGP peer. */
 interface Watched {
@@ -23,7 +23,7 @@ interface Watched {
 
 /** The daemon's BFD thread. Its path states are forwarded to BGP. */
 export interface BfdMonitor {
-  readonly system: System
+  readonly system: ActorSystem
   session(watched: Watched): BfdSessionReport | undefined
 }
 
@@ -34,8 +34,8 @@ const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
-  const system = startSystem({ name: "bfd", environment: createRealEnvironment(), log })
-  const config: BfdThreadConfig = { logLevel: "error", descriptors: createDescriptorTable() }
+  const system = startActorSystem({ name: "bfd", environment: createRealEnvironment(), log })
+  const config: BfdThreadConfig = { logLevel: "error", descriptors: createFileDescriptorTable() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }
   let sessions: BfdReport["sessions"] = []
@@ -43,7 +43,7 @@ export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) =
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watching",
     start(_, context) {
-      const entry = { kind: "module", url: getThreadModule("bfd"), config } as const
+      const entry = { kind: "module", url: getThreadModuleUrl("bfd"), config } as const
       context.spawnThread<BfdCommand>({ id: "bfd", entry, started: (bfd) => ({ kind: "started", bfd }) })
       return undefined
     },

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os"
-import type { NegotiatedReport } from "../../../actors/session/messages.ts"
-import type { Family } from "../../../protocols/ip.ts"
+import type { NegotiatedParametersReport } from "../../../actors/session/messages.ts"
+import type { IpFamily } from "../../../protocols/ip.ts"
 import type { SeenRoute } from "./router.ts"
 import { prefixesOf } from "./variants.ts"
 import type { Session } from "./testbed.ts"
@@ -12,7 +12,7 @@ export const works: Outcome = { works: true }
 export const established = (session: Session): Promise<void> =>
   session.until("established", () => session.report()?.state === "established")
 
-export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boolean): Promise<void> =>
+export const agreed = (session: Session, so: (agreed: NegotiatedParametersReport) => boolean): Promise<void> =>
   session.until("agreed", () => {
     const { negotiated: agreed } = session.report() ?? {}
     return agreed !== undefined && so(agreed)
@@ -21,7 +21,7 @@ export const agreed = (session: Session, so: (agreed: NegotiatedReport) => boole
 /** Waits until the router has a route of the family with the expected attributes. */
 export async function arrives(
   session: Session,
-  family: Family,
+  family: IpFamily,
   so: (route: SeenRoute) => boolean,
   which: "stay" | "go" = "stay",
 ): Promise<Outcome> {

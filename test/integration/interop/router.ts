@@ -1,10 +1,10 @@
-import type { Family } from "../../../protocols/ip.ts"
+import type { IpFamily } from "../../../protocols/ip.ts"
 import type { Site } from "./network.ts"
 
 /** The settings of a session, on the speaker and on the router. */
 export interface Variant {
-  readonly families: readonly Family[]
-  readonly over: Family
+  readonly families: readonly IpFamily[]
+  readonly over: IpFamily
   /**
    * `ipv6`: the speaker has no IPv4 address on the link. `unnumbered`: it has only a link-local one, and uses Router
    * Advertisements.
@@ -73,7 +73,7 @@ export interface Router {
   start(neighbours: readonly Neighbour[]): Promise<void>
   /** Returns undefined if the router has no such route. */
   route(prefix: string): SeenRoute | undefined
-  count(family: Family): number
+  count(family: IpFamily): number
   /** Sends a ROUTE-REFRESH to the neighbour. Omitted if the router has no command for it. */
   requestRefresh?(neighbour: Neighbour): void
   /** Closes the session with a Shutdown Communication (RFC 8203). */

@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises"
-import type { BgpCommand, RouteGroup, SessionReport } from "../../../actors/session/messages.ts"
+import type { BgpCommand, RouteGroup, BgpSessionReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, startSpeaker, until } from "../../support/session/system.ts"
 import { type BfdMonitor, watch } from "./bfd.ts"
@@ -15,7 +15,7 @@ export interface Session {
   readonly router: Router
   readonly neighbour: Neighbour
   readonly internal: boolean
-  report(): SessionReport | undefined
+  report(): BgpSessionReport | undefined
   route(prefix: string): SeenRoute | undefined
   /** Replaces the routes of this session only. */
   readonly want: (...routes: readonly RouteGroup[]) => void
@@ -69,7 +69,7 @@ export class Testbed {
 
   #session(router: Router, neighbour: Neighbour): Session {
     const key = keyOf(router, neighbour)
-    const report = (): SessionReport | undefined => this.speakerOf(neighbour).session(key)
+    const report = (): BgpSessionReport | undefined => this.speakerOf(neighbour).session(key)
     return {
       router,
       neighbour,

@@ -1,4 +1,4 @@
-import type { DesiredPeer, RouteGroup, SessionSettings } from "../../../actors/session/messages.ts"
+import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linkLocals, type Site } from "./network.ts"
 import type { Neighbour, Router, Variant } from "./router.ts"
@@ -80,7 +80,7 @@ function addresses(site: Site, { link, over }: Variant, internal: boolean) {
 }
 
 /** Returns the speaker's settings for the session. */
-export function sessionOf({ site }: Router, one: Neighbour): SessionSettings {
+export function sessionOf({ site }: Router, one: Neighbour): BgpPeerSettings {
   const { devices } = site
   const unnumbered = one.link === "unnumbered"
   return omitUndefined({

@@ -1,6 +1,6 @@
 import test from "ava"
 import type { SyscallResult } from "../../../io/outcome.ts"
-import type { KernelRoute, KernelRule } from "../../../io/netlink-routes.ts"
+import type { KernelRoute, KernelRoutingRule } from "../../../io/netlink-routes.ts"
 import type { RouteLookupResult, RoutingChange } from "../../../io/routing.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { type Program, Wire } from "../../support/io/namespaces.ts"
@@ -21,7 +21,7 @@ async function request<T>(command: RoutingCommand): Promise<T> {
   if (line === undefined) throw new Error("no program")
   return line.answer
 }
-type State = { routes: KernelRoute[]; rules: KernelRule[] }
+type State = { routes: KernelRoute[]; rules: KernelRoutingRule[] }
 const ours = async (): Promise<State> => {
   const answer = await request<SyscallResult<State>>({ kind: "ours" })
   if (!answer.ok) throw new Error(answer.error.message)
@@ -130,7 +130,7 @@ live("an invalid route fails without affecting the others", async (t) => {
 
 live("source rules are added and removed idempotently, and foreign rules stay", async (t) => {
   await wire.onHost("ip", "rule", "add", "from", "198.51.100.9", "lookup", "1000", "priority", "100")
-  const rule = (from: string): KernelRule => ({ from, table: 1000, priority: 17_900 })
+  const rule = (from: string): KernelRoutingRule => ({ from, table: 1000, priority: 17_900 })
   const wanted = [
     rule("198.51.100.7/32"),
     { ...rule("198.51.100.8/32"), table: 254, suppressPrefixLength: 0 },

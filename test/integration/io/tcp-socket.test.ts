@@ -1,9 +1,9 @@
 import type { ExecutionContext } from "ava"
 import type { Socket } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
-import { encodeAoKey, encodeAoKeyRemoval, encodeMd5Key } from "../../../io/tcp-options.ts"
-import { explainConnectTimeout, parseTcpExt } from "../../../io/tcp-counters.ts"
-import { listenTcpWithOptions, prepareTcp, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
+import { encodeTcpAoKey, encodeTcpAoKeyRemoval, encodeTcpMd5Key } from "../../../io/tcp-options.ts"
+import { explainConnectTimeout, parseTcpExtCounters } from "../../../io/tcp-counters.ts"
+import { listenTcpWithOptions, prepareTcpSocket, type TcpListener, type TcpTarget } from "../../../io/tcp-socket.ts"
 import { condition, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 
@@ -11,7 +11,7 @@ const test = requires(linux)
 
 /** Returns the result of a connection attempt within the time: connected, an error code, or none. */
 function tryTo(t: ExecutionContext, to: TcpTarget, withinMs: number): Promise<string> {
-  const prepared = prepareTcp(to)
+  const prepared = prepareTcpSocket(to)
   if (!prepared.ok) return Promise.resolve(prepared.error.message)
   const { socket, host } = prepared.value
   t.teardown(() => socket.destroy())
@@ -84,7 +84,7 @@ for (const address of ["127.0.0.1", "::1"])
       socket.on("data", (bytes) => received.set(from, `${received.get(from)}${bytes.toString()}`))
     })
     const sendWithTtl = async (ttl: number): Promise<number> => {
-      const prepared = prepareTcp({ address, port, ttl })
+      const prepared = prepareTcpSocket({ address, port, ttl })
       if (!prepared.ok) throw new Error(prepared.error.message)
       const { socket } = prepared.value
       t.teardown(() => socket.destroy())
@@ -155,56 +155,56 @@ for (const [what, target, text] of [
   ],
 ] as const satisfies readonly (readonly [string, Partial<TcpTarget>, string])[])
   test(`a descriptive error is returned: ${what}`, (t) => {
-    const prepared = prepareTcp({ ...to, ...target })
+    const prepared = prepareTcpSocket({ ...to, ...target })
     t.is(prepared.ok ? undefined : prepared.error.message, text)
   })
 
 test("errors contain no secret", (t) => {
-  const prepared = prepareTcp({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
+  const prepared = prepareTcpSocket({ ...to, md5Password: "hunter2".repeat(20), device: "nosuch0" })
   t.notRegex(JSON.stringify(prepared), /hunter2/)
 })
 
 test("struct tcp_md5sig has the kernel's layout", (t) => {
-  const bytes = Buffer.from(encodeMd5Key("192.0.2.1", "geheim") ?? [])
+  const bytes = Buffer.from(encodeTcpMd5Key("192.0.2.1", "geheim") ?? [])
   t.is(bytes.length, 216)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.is(bytes.readUInt16LE(130), 6)
   t.is(bytes.subarray(136, 142).toString(), "geheim")
-  const six = Buffer.from(encodeMd5Key("2001:db8::1", "") ?? [])
+  const six = Buffer.from(encodeTcpMd5Key("2001:db8::1", "") ?? [])
   t.is(six.subarray(0, 24).toString("hex"), "0a0000000000000020010db8000000000000000000000001")
   t.is(six.readUInt16LE(130), 0)
-  t.is(encodeMd5Key("192.0.2.1", "x".repeat(81)), undefined)
+  t.is(encodeTcpMd5Key("192.0.2.1", "x".repeat(81)), undefined)
 })
 
 test("struct tcp_ao_add has the kernel's layout", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  const bytes = Buffer.from(encodeAoKey("192.0.2.1", key) ?? [])
+  const bytes = Buffer.from(encodeTcpAoKey("192.0.2.1", key) ?? [])
   t.is(bytes.length, 288)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.is(bytes.subarray(128, 139).toString(), "hmac(sha1)\0")
   t.is(bytes.readUInt32LE(196), 3, "current in both directions")
   t.deepEqual([...bytes.subarray(202, 208)], [32, 7, 200, 12, 0, 6])
   t.is(bytes.subarray(208, 214).toString(), "geheim")
-  const six = Buffer.from(encodeAoKey("::1", { ...key, algorithm: "aes-128-cmac-96" }) ?? [])
+  const six = Buffer.from(encodeTcpAoKey("::1", { ...key, algorithm: "aes-128-cmac-96" }) ?? [])
   t.is(six[202], 128)
   t.is(six.subarray(128, 141).toString(), "cmac(aes128)\0")
-  t.is(encodeAoKey("::1", { ...key, key: "" }), undefined)
-  t.is(encodeAoKey("::1", { ...key, key: "x".repeat(81) }), undefined)
+  t.is(encodeTcpAoKey("::1", { ...key, key: "" }), undefined)
+  t.is(encodeTcpAoKey("::1", { ...key, key: "x".repeat(81) }), undefined)
 })
 
 test("a listener's struct tcp_ao_add has no current key, and struct tcp_ao_del has the kernel's layout", (t) => {
   const key = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 7, receiveId: 200 } as const
-  t.is(Buffer.from(encodeAoKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
-  const bytes = Buffer.from(encodeAoKeyRemoval("192.0.2.1", key) ?? [])
+  t.is(Buffer.from(encodeTcpAoKey("192.0.2.1", key, "listening") ?? []).readUInt32LE(196), 0)
+  const bytes = Buffer.from(encodeTcpAoKeyRemoval("192.0.2.1", key) ?? [])
   t.is(bytes.length, 144)
   t.is(bytes.subarray(0, 8).toString("hex"), "02000000c0000201")
   t.deepEqual([...bytes.subarray(128)], [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 32, 7, 200, 0, 0, 0])
-  t.is(encodeAoKeyRemoval("2001:db8::1", key)?.[138], 128)
+  t.is(encodeTcpAoKeyRemoval("2001:db8::1", key)?.[138], 128)
 })
 
 const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
 const without = "this kernel has no TCP-AO (Linux 6.7 or later with CONFIG_TCP_AO)"
-const signed = prepareTcp({ ...to, authentication })
+const signed = prepareTcpSocket({ ...to, authentication })
 if (signed.ok) signed.value.socket.destroy()
 const withAo = requires(linux, condition(signed.ok, without)).serial
 
@@ -257,14 +257,14 @@ for (const [signedWith, minimumTtl, values, text] of [
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)
   test(`a timeout is explained: ${signedWith ?? "unsigned"}, ${minimumTtl ?? "any TTL"}, ${values}`, (t) => {
-    const before = parseTcpExt(netstat("0 0 0 0 0"))
-    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExt(netstat(values))), text)
+    const before = parseTcpExtCounters(netstat("0 0 0 0 0"))
+    t.is(explainConnectTimeout({ signed: signedWith, minimumTtl }, before, parseTcpExtCounters(netstat(values))), text)
   })
 
 test("unreadable counters give no explanation and no error", (t) => {
-  t.deepEqual([...parseTcpExt("")], [])
+  t.deepEqual([...parseTcpExtCounters("")], [])
   t.deepEqual(
-    [...parseTcpExt("TcpExt: A B\n")],
+    [...parseTcpExtCounters("TcpExt: A B\n")],
     [
       ["A", 0],
       ["B", 0],

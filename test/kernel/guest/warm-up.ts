@@ -1,5 +1,5 @@
 // Starts and stops a small lab, so that the guest has read every file that a lab needs before a test's timeouts apply.
-import { waitForSpeakersToAgree } from "../../../lab/actions.ts"
+import { waitForGossipConvergence } from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 
@@ -9,7 +9,7 @@ for (let attempt = 1; attempt <= maxAttempts; attempt++) {
   try {
     const lab = await startLab(createLabLayout("warm-up", 1), { report: () => {} })
     try {
-      await waitForSpeakersToAgree(lab)
+      await waitForGossipConvergence(lab)
       break
     } finally {
       await lab.stop()

@@ -1,8 +1,8 @@
 import test from "ava"
 import { fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
-import { getDebugSocketPath } from "../../../admin/connect/local-labs.ts"
+import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import * as actions from "../../../lab/actions.ts"
-import { getNodeHost, startLab } from "../../../lab/lab.ts"
+import { getLabNode, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 
@@ -13,10 +13,10 @@ test("links and gossip can be cut on the simulated network", async (t) => {
     { isSimulated: true },
   )
   t.teardown(() => lab.stop())
-  await actions.applyConfiguration(lab)
-  await actions.waitForSpeakersToAgree(lab)
+  await actions.applyLabPoolsAndPeer(lab)
+  await actions.waitForGossipConvergence(lab)
   const ip = await actions.addService(lab, "web")
-  const leader = getNodeHost(lab.layout, await actions.waitForArpReply(lab, ip))
+  const leader = getLabNode(lab.layout, await actions.waitForArpReply(lab, ip))
 
   await lab.network.cutLink(leader, true)
   const successor = await actions.waitForArpReply(lab, ip)
@@ -26,7 +26,7 @@ test("links and gossip can be cut on the simulated network", async (t) => {
 
   await lab.network.cutGossip(leader, true)
   await pollUntil("gossip to suspect the leader", 30_000, async () => {
-    const gossip = (await fetchSpeakerStatus(getDebugSocketPath(lab.layout, successor)))?.gossip
+    const gossip = (await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, successor)))?.gossip
     return (
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")
     )

@@ -1,11 +1,11 @@
-import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
 import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
-import type { Environment } from "../../../supervision/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
 import { poolFactsOf, type PoolSpecs } from "../pools.ts"
@@ -13,13 +13,13 @@ import { poolFactsOf, type PoolSpecs } from "../pools.ts"
 /** A controller with an in-memory cluster, and accessors for its results. */
 export interface RunningController {
   readonly api: MemoryClusterApi
-  readonly system: System
+  readonly system: ActorSystem
   readonly log: ReturnType<typeof recordingLog>
   readonly addresses: (key: string) => string
   readonly pools: (specs: PoolSpecs) => void
   /** Retries while the allocator restarts. */
   readonly metrics: () => Promise<AllocatorMetrics>
-  readonly explain: (key: string) => Promise<LatestAllocation | undefined>
+  readonly explain: (key: string) => Promise<LatestServiceAllocation | undefined>
   /** Addresses that were assigned twice without a sharing key. Updated on every write. */
   readonly duplicates: string[]
 }
@@ -28,7 +28,7 @@ export interface RunOptions extends Pick<ControllerConfig, "retention" | "probeS
   readonly loadBalancerClass?: string
   /** Populates the cluster before the controller starts. */
   readonly before?: (api: MemoryClusterApi) => void
-  readonly environment?: Environment
+  readonly environment?: ActorEnvironment
   /** Absent: no history is recorded. */
   readonly history?: HistoryFiles
 }
@@ -40,7 +40,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   api.configure({ pools: poolFactsOf(pools) })
   options.before?.(api)
   const log = recordingLog()
-  const system = startSystem({ name: "test", environment: options.environment ?? createRealEnvironment(), log })
+  const system = startActorSystem({ name: "test", environment: options.environment ?? createRealEnvironment(), log })
   const { loadBalancerClass, history: files, retention, probeStore } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
@@ -64,7 +64,7 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
     addresses: (key) => (api.services.get(key)?.ingress ?? []).map(({ ip }) => ip).join(" "),
     pools: (specs) => api.configure({ pools: poolFactsOf(specs) }),
     metrics: () => query<AllocatorMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
-    explain: (key) => query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
+    explain: (key) => query<LatestServiceAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo })),
   }
 }
 
@@ -77,7 +77,7 @@ function findDuplicates(api: MemoryClusterApi): string[] {
 }
 
 /** Delays writes and their responses at random, and makes some fail. */
-export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: Environment): void {
+export function injectWriteFailures(api: MemoryClusterApi, { random, timers }: ActorEnvironment): void {
   const pause = () => new Promise<void>((resolve) => void timers.after(random.u32() % 40, resolve))
   api.beforeWrite = async () => {
     await pause()

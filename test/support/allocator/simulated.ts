@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import type { ExecutionContext } from "ava"
 import { replayDecisions } from "../../../actors/history/replay.ts"
 import type { ServiceFacts } from "../../../config/facts.ts"
-import { simulate } from "../../../supervision/simulator/environment.ts"
+import { createSimulator } from "../../../supervision/simulator/environment.ts"
 import { disk } from "../history/disk.ts"
 import { MemoryConfigMap } from "../memory-config-map.ts"
 import type { PoolSpecs } from "../pools.ts"
@@ -16,7 +16,7 @@ import { createActorRef } from "../../../supervision/system.ts"
  * checks that no address was assigned twice and that the history replays.
  */
 export async function startSimulatedController(t: ExecutionContext, pools: PoolSpecs, durationMs = 3_600_000) {
-  const simulator = simulate(1)
+  const simulator = createSimulator(1)
   const [store, probeStore, history] = [new MemoryConfigMap(), new MemoryConfigMap(), disk()]
   const environment = simulator.environment("controller")
   const running = startController(pools, {

@@ -1,14 +1,14 @@
 import { controllerActor } from "../../../actors/controller.ts"
-import type { AllocatorMessage, AllocatorMetrics, LatestAllocation } from "../../../actors/allocator/messages.ts"
-import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
+import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
+import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import { createClusterApi } from "../../../kubernetes/client/cluster-api.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/client/json.ts"
-import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
+import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createActorRef, startSystem } from "../../../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import { recordingLog } from "../supervision/harness.ts"
 import { connectTo, accelerated } from "../kubernetes/client/fake-api.ts"
 
@@ -16,9 +16,9 @@ export const installNamespace = "metallb-system"
 
 /** The embedded API server as a dual-stack cluster, optionally with a real controller. */
 export interface PlannedCluster {
-  readonly server: EmbeddedApi
+  readonly server: EmbeddedApiServer
   /** Returns the objects in the API server. */
-  readonly objects: () => ObjectSet
+  readonly objects: () => KubernetesObjectMap
   /** Applies an object as `kubectl apply` does. Errors come from the server. */
   readonly apply: (object: JsonObject) => Promise<string | undefined>
   readonly startController: () => void
@@ -45,7 +45,7 @@ const kinds = [
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 export async function plannedCluster(): Promise<PlannedCluster> {
-  const server = await startEmbeddedApi({
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,
@@ -59,7 +59,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
   const api = createClusterApi(cluster, { namespace: installNamespace, log, time })
-  const system = startSystem({ name: "controller", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "controller", environment: createRealEnvironment(), log })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.
@@ -95,7 +95,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
     if (!isReady) return undefined
     for (const { metadata, spec, status } of services()) {
       const key = `${metadata.namespace}/${metadata.name}`
-      const known = await query<LatestAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
+      const known = await query<LatestServiceAllocation | undefined>((replyTo) => ({ kind: "explain", key, replyTo }))
       // A former LoadBalancer is dropped once its status is cleared.
       if (known === undefined && getObjectAt(spec)["type"] !== "LoadBalancer" && ingressOf(status) === "") continue
       if (known?.verdict === undefined || known.service.resourceVersion !== metadata.resourceVersion) return undefined
@@ -107,7 +107,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   return {
     server,
     objects: () =>
-      createObjectSet(
+      createKubernetesObjectMap(
         kinds.flatMap(([apiVersion = "", kind = ""]) => server.objects.list(apiVersion, kind)),
         installNamespace,
       ),

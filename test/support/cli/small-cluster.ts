@@ -1,4 +1,4 @@
-import { createObjectSet, type ObjectSet } from "../../../admin/manifests/objects.ts"
+import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import type { Manifest } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
@@ -9,7 +9,8 @@ export const installNamespace = "metallb-system"
 export const options = { installNamespace, loadBalancerClass: "" }
 
 export const manifest = (object: JsonObject): Manifest => ({ file: "test", object, findLine: () => 1 })
-export const set = (...objects: JsonObject[]): ObjectSet => createObjectSet(objects, installNamespace)
+export const set = (...objects: JsonObject[]): KubernetesObjectMap =>
+  createKubernetesObjectMap(objects, installNamespace)
 
 export const resource = (kind: string, name: string, spec: JsonObject = {}, version = "v1beta1"): JsonObject => ({
   apiVersion: `metallb.io/${version}`,

@@ -2,7 +2,7 @@ import type { ChildProcess } from "node:child_process"
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
-import { type EmbeddedApi, startEmbeddedApi } from "../../../api-server/index.ts"
+import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { type Daemon, startDaemon } from "./daemon.ts"
@@ -11,7 +11,7 @@ export const namespace = "metallb-system"
 
 /** An API server in this process, and real controller processes against it. */
 export interface ControllerFixture {
-  readonly api: EmbeddedApi
+  readonly api: EmbeddedApiServer
   readonly directory: string
   readonly kubeconfig: (server?: string) => string
   readonly controller: (name: string, ...args: readonly string[]) => Daemon
@@ -21,7 +21,7 @@ export interface ControllerFixture {
 
 export async function stage(): Promise<ControllerFixture> {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-controllers-"))
-  const api = await startEmbeddedApi({
+  const api = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,
@@ -84,7 +84,7 @@ interface Served {
 }
 
 /** Returns each Service's address, or an empty string if it has none. */
-export function addresses(api: EmbeddedApi): ReadonlyMap<string, string> {
+export function addresses(api: EmbeddedApiServer): ReadonlyMap<string, string> {
   const services = api.objects.list("v1", "Service", "default") as unknown as Served[]
   return new Map(
     services
@@ -94,7 +94,7 @@ export function addresses(api: EmbeddedApi): ReadonlyMap<string, string> {
 }
 
 /** Returns the addresses that are assigned to two Services. */
-export function duplicates(api: EmbeddedApi): readonly string[] {
+export function duplicates(api: EmbeddedApiServer): readonly string[] {
   const all = [...addresses(api).values()].filter((address) => address !== "")
   return all.filter((address, i) => all.indexOf(address) !== i)
 }

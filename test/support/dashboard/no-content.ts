@@ -1,7 +1,7 @@
-import type { DashboardContent } from "../../../ui/web/server.ts"
+import type { DashboardApiHandlers } from "../../../ui/web/server.ts"
 
 /** The content for a cluster without any data. */
-export const noContent: DashboardContent = {
+export const noContent: DashboardApiHandlers = {
   model: async () => undefined,
   explanation: () => undefined,
   diagnosis: async () => undefined,

@@ -1,5 +1,5 @@
-import type { SourcedHistoryEntry } from "../../../actors/history/merge.ts"
-import { createObjectSet } from "../../../admin/manifests/objects.ts"
+import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
+import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { buildViewModel } from "../../../ui/model/build-view-model.ts"
 
@@ -121,7 +121,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 
 /** Builds the view model of that cluster. */
 export const productionModel = (objects: Iterable<JsonObject> = productionObjects()) =>
-  buildViewModel(createObjectSet(objects, installNamespace), {
+  buildViewModel(createKubernetesObjectMap(objects, installNamespace), {
     cluster: "production",
     installNamespace,
     loadBalancerClass: "",
@@ -131,9 +131,9 @@ export const productionModel = (objects: Iterable<JsonObject> = productionObject
   })
 
 /** The history of its faults: three sessions are lost, and later nine addresses fail over. */
-export const productionHistory: readonly SourcedHistoryEntry[] = [
+export const productionHistory: readonly HistoryEntryWithSource[] = [
   ...nodes.slice(9).map(
-    (by, i): SourcedHistoryEntry => ({
+    (by, i): HistoryEntryWithSource => ({
       atMs: Date.now() - 500_000 + i,
       component: "speaker",
       by,
@@ -144,7 +144,7 @@ export const productionHistory: readonly SourcedHistoryEntry[] = [
     }),
   ),
   ...liveNodes.slice(2).map(
-    (by, i): SourcedHistoryEntry => ({
+    (by, i): HistoryEntryWithSource => ({
       atMs: Date.now() - 90_000 + i,
       component: "speaker",
       by,

@@ -5,8 +5,8 @@ import type { GossipCommand } from "../../../cluster/messages.ts"
 import type { ClusterApi, SilentNodeReport } from "../../../config/cluster-api.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { simulate } from "../../../supervision/simulator/environment.ts"
-import { startSystem } from "../../../supervision/system.ts"
+import { createSimulator } from "../../../supervision/simulator/environment.ts"
+import { startActorSystem } from "../../../supervision/system.ts"
 import { ip, node as nodeFacts } from "../announcer/facts.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
@@ -47,7 +47,7 @@ export async function fleet(
   size: number,
   { loss = 0, isLeader = (): boolean => true, onOneSegment = true, missedUntilSilent = 5 } = {},
 ) {
-  const simulator = simulate(seed, { network: { loss }, startMs })
+  const simulator = createSimulator(seed, { network: { loss }, startMs })
   const cluster = new MemoryClusterApi()
   const names = Array.from({ length: size }, (_, i) => `node-${i + 1}`)
   const machines = new Map<string, Machine>()
@@ -122,7 +122,7 @@ export async function fleet(
 
   function startSpeaker(name: string): void {
     const environment = simulator.environment(name, { addresses: [`10.0.0.${names.indexOf(name) + 1}`] })
-    const system = startSystem({ name: `${name}-${now()}`, environment, log: silentLog })
+    const system = startActorSystem({ name: `${name}-${now()}`, environment, log: silentLog })
     const ring = system.spawn({ id: "gossip", actor: gossip(name), config: null })
     const wire = system.spawn({ id: "layer2", actor: layer2(name), config: null })
     const ports = { routine: 17_472, others: [7946, 10_250] }
@@ -144,7 +144,7 @@ export async function fleet(
     if (what === "not-ready") fences.push({ node, atMs: now(), machine: { ...machine(node) } })
     setDesiredReadiness(node, what)
   }
-  startSystem({ name: "controller", environment, log }).spawn({
+  startActorSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
     actor: deadNodesActor,
     config: { api: cluster, shouldFence: true, limits: { afterMs: 0, atOnce: 1 }, isLeader },

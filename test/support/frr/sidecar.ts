@@ -1,17 +1,17 @@
 import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
-import { type FrrFilesHost, createFrrFilesHost } from "../../../daemon/frr/files-host.ts"
-import { type ReloaderFiles, getReloaderFiles } from "../../../daemon/frr/reloader-files.ts"
+import { type FrrSidecarClient, createFrrSidecarClient } from "../../../daemon/frr/files-host.ts"
+import { type FrrReloaderPaths, getFrrReloaderPaths } from "../../../daemon/frr/reloader-files.ts"
 import { queryFrr } from "../../../daemon/frr/vty.ts"
 import { systemClock } from "../../../kubernetes/client/time.ts"
-import { defineFrrReloader } from "../../../lab/frr.ts"
+import { buildFrrReloaderCommand } from "../../../lab/frr.ts"
 import { memoryLog } from "../kubernetes/client/fake-api.ts"
 import { until } from "../session/system.ts"
 import type { Site } from "./network.ts"
 
 export interface FrrSidecar {
-  readonly host: FrrFilesHost
-  readonly files: ReloaderFiles
+  readonly host: FrrSidecarClient
+  readonly files: FrrReloaderPaths
   /** Returns the log of the host and the reloader. */
   readonly output: () => string
   /** Stops the host and the reloader. FRR keeps running. */
@@ -20,8 +20,8 @@ export interface FrrSidecar {
 
 /** Starts the speaker's FRR host and the reloader for the site's FRR, without any user configuration. */
 export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
-  const files = getReloaderFiles(site.shared)
-  const { command, args } = defineFrrReloader(site.shared, site.frrDirectory)
+  const files = getFrrReloaderPaths(site.shared)
+  const { command, args } = buildFrrReloaderCommand(site.shared, site.frrDirectory)
   const reloader = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] })
   const log = memoryLog()
   let output = ""
@@ -29,7 +29,7 @@ export async function startFrrSidecar(site: Site): Promise<FrrSidecar> {
     output += data.toString()
   })
   await until("the reloader is there", () => existsSync(files.lock), 60_000)
-  const host = createFrrFilesHost({
+  const host = createFrrSidecarClient({
     files,
     hostname: "node-a",
     logLevel: "informational",

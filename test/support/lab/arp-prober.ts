@@ -3,7 +3,7 @@
 // share.
 import { createPacketSocketApi } from "../../../io/packet-port.ts"
 import { createPollLoop } from "../../../io/poll-loop.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { parseIp } from "../../../protocols/ip.ts"
 
@@ -22,7 +22,7 @@ const opened = port.open(
   { interfaceIndex: link.index, frames: "arp-claim" },
   {
     frame(bytes) {
-      const claim = decodeArpClaim(bytes)
+      const claim = decodeArpIpMacBinding(bytes)
       // Count only replies, and not gratuitous ARP.
       if (!claim.ok || claim.value.ip !== target || claim.value.gratuitous) return
       const mac = formatMac(claim.value.mac)

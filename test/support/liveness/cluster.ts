@@ -1,5 +1,5 @@
 import { type HistoryFiles, historyActor, historyMailbox, historyRef } from "../../../actors/history/history.ts"
-import { layer2Actor, type Layer2Config, type Layer2Message } from "../../../actors/layer2/layer2.ts"
+import { layer2Actor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
 import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus } from "../../../actors/announcer/messages.ts"
@@ -7,17 +7,17 @@ import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../../../
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../cluster/node-meta.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
-import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
-import { simulate, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
+import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
+import { createSimulator, type SimulatedInterface } from "../../../supervision/simulator/environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
-import type { Environment } from "../../../supervision/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { ip, node } from "../announcer/facts.ts"
 import { plain, pods, put } from "../speaker/harness.ts"
 import { poolNamed } from "../configuration.ts"
@@ -54,7 +54,7 @@ export interface Options {
   /** The hosts have link-local addresses, and there is an IPv6 pool. */
   readonly ipv6?: boolean
   /** Wraps the simulator's environment for a host. */
-  readonly environmentOf?: (host: string, environment: Environment) => Environment
+  readonly environmentOf?: (host: string, environment: ActorEnvironment) => ActorEnvironment
   /** The value of `troupe.dev/election-policy` on the L2Advertisement. */
   readonly policy?: string
   /** Further addresses of a host's interface. */
@@ -72,7 +72,7 @@ export interface Options {
 
 export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [web], ...options }: Options = {}) {
   const hosts = hostNames(size)
-  const sim = simulate(seed, { network: { loss } })
+  const sim = createSimulator(seed, { network: { loss } })
   const api = new MemoryClusterApi()
   const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
   const nodeOf = (host: string, over: Partial<NodeFacts> = {}) =>
@@ -91,7 +91,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
   api.putSpeakerPods(pods(...hosts.map(addressOf)))
   for (const [i, address] of addresses.entries()) put(api, `web-${i}`, address)
   const lines: Line[] = []
-  const systems = new Map<string, System>()
+  const systems = new Map<string, ActorSystem>()
   const macs = new Map<string, string>()
   const cut = new Set<string>()
 
@@ -104,14 +104,14 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
     const mac = links.ok ? formatMac(links.value[0]?.mac ?? new Uint8Array()) : ""
     macs.set(mac, host)
     const log = logTo((fields) => lines.push({ atMs: sim.nowMs(), host, fields }))
-    const system = startSystem({
+    const system = startActorSystem({
       name: host,
       environment: cutOff(environment, (to) => cut.has(host) || [...cut].some((other) => addressOf(other) === to)),
       log,
     })
     systems.set(host, system)
     const liveness = options.liveness !== false && options.plainHosts?.includes(host) !== true
-    const gossip: ThreadEntry<GossipCommand> = {
+    const gossip: ThreadEntryPoint<GossipCommand> = {
       kind: "inline",
       actor: gossipActor,
       config: omitUndefined({
@@ -124,8 +124,8 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         ...(liveness ? { nodeMeta: { version: nodeMetaVersion, macs: [] } } : {}),
       }),
     }
-    const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2Message>
-    const layer2: ThreadEntry<Layer2Command> = {
+    const actor = layer2Actor as unknown as Actor<unknown, unknown, Layer2ActorMessage>
+    const layer2: ThreadEntryPoint<Layer2Command> = {
       kind: "inline",
       actor,
       config: options.layer2 ?? {},
@@ -263,7 +263,7 @@ const idle: Actor<unknown, unknown, { readonly kind: string }> = {
 }
 
 /** Returns an environment with a firewall between the gossip port and the matching addresses. */
-function cutOff(environment: Environment, isCut: (address: string) => boolean): Environment {
+function cutOff(environment: ActorEnvironment, isCut: (address: string) => boolean): ActorEnvironment {
   const { network } = environment
   return {
     ...environment,
@@ -283,7 +283,7 @@ function cutOff(environment: Environment, isCut: (address: string) => boolean): 
   }
 }
 
-function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
+function clientOn(environment: ActorEnvironment, macs: ReadonlyMap<string, string>) {
   const links = environment.packets.interfaces()
   const link = links.ok ? links.value[0] : undefined
   if (link === undefined) throw new Error("no interface")
@@ -293,7 +293,7 @@ function clientOn(environment: Environment, macs: ReadonlyMap<string, string>) {
     { interfaceIndex: link.index, frames: "arp-claim" },
     {
       frame(bytes) {
-        const claim = decodeArpClaim(bytes)
+        const claim = decodeArpIpMacBinding(bytes)
         if (!claim.ok || claim.value.gratuitous || claim.value.ip !== requested) return
         const mac = formatMac(claim.value.mac)
         answers.push(macs.get(mac) ?? mac)

@@ -1,16 +1,20 @@
-// A fast, synchronous model of one segment. Each node runs the real `SegmentLiveness`. Gossip's verdicts and the election are inputs,
+// A fast, synchronous model of one segment. Each node runs the real `SegmentLivenessMonitor`. Gossip's verdicts and the election are inputs,
 // and heartbeats are not encoded. `cluster.ts` runs whole speakers instead, at many times the cost.
-import { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
+import { SegmentLivenessMonitor } from "../../../cluster/liveness/segment.ts"
 import type {
   ElectionOverrides,
   LivenessEvent,
-  SegmentMember,
-  SegmentEnvironment,
-  RankedAddress,
+  SegmentGossipMember,
+  SegmentLivenessEnvironment,
+  AddressElectionRank,
 } from "../../../cluster/liveness/state.ts"
 import type { Heartbeat } from "../../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
+import {
+  type ArpOrNdpPacket,
+  SimulatedSwitch,
+  type SimulatedSwitchOptions,
+} from "../../../supervision/simulator/switch.ts"
 
 export interface ModelOptions {
   readonly seed: number
@@ -19,7 +23,7 @@ export interface ModelOptions {
   readonly rankings: ReadonlyMap<Ip, readonly number[]>
   readonly liveness?: boolean
   readonly conflictPolicy?: "defend" | "cease"
-  readonly switch?: SwitchOptions
+  readonly switch?: SimulatedSwitchOptions
   /** The range of the one-way delay. */
   readonly delayMs?: readonly [number, number]
   readonly loss?: number
@@ -49,11 +53,11 @@ export class Model {
   readonly cache = new Map<string, string>()
   readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
-  readonly members: readonly SegmentMember[]
+  readonly members: readonly SegmentGossipMember[]
   readonly random: () => number
   nowMs = 0
   /** Observes every frame that a node sends. */
-  tap: ((from: ModelNode, frame: readonly Heartbeat[] | NeighbourPacket, to: string | undefined) => void) | undefined
+  tap: ((from: ModelNode, frame: readonly Heartbeat[] | ArpOrNdpPacket, to: string | undefined) => void) | undefined
   /** Tasks by millisecond. */
   readonly #agenda = new Map<number, (() => void)[]>()
   readonly #clientLoss = new Map<string, () => number>()
@@ -117,14 +121,14 @@ export class Model {
   deliver(
     from: ModelNode,
     mac: string | undefined,
-    receive: (segment: SegmentLiveness, node: ModelNode) => void,
+    receive: (segment: SegmentLivenessMonitor, node: ModelNode) => void,
   ): void {
     for (const to of mac === undefined ? this.nodes : [this.byMac.get(mac)])
       if (to !== undefined && to !== from && to.canReceive && to.side === from.side)
         this.transmit(() => to.run(receive))
   }
 
-  sendNeighbourPacket(from: ModelNode, type: NeighbourPacket["type"], ip: Ip, to?: string): void {
+  sendNeighbourPacket(from: ModelNode, type: ArpOrNdpPacket["type"], ip: Ip, to?: string): void {
     const { mac } = from
     this.tap?.(from, { type, ip, mac }, to)
     if (!from.canSend) return
@@ -150,7 +154,7 @@ export class Model {
 }
 
 /** A machine with its speaker. The public flags are the faults that a test can inject. */
-export class ModelNode implements SegmentEnvironment {
+export class ModelNode implements SegmentLivenessEnvironment {
   readonly index: number
   readonly name: string
   readonly mac: string
@@ -163,7 +167,7 @@ export class ModelNode implements SegmentEnvironment {
   blocksHeartbeats = false
   /** The part of a partitioned segment. The clients are on side 0. */
   side = 0
-  segment: SegmentLiveness | undefined
+  segment: SegmentLivenessMonitor | undefined
   /** Indexes of the nodes that this node's gossip calls dead. Call `elect` after a change. */
   readonly dead = new Set<number>()
   readonly #model: Model
@@ -171,7 +175,7 @@ export class ModelNode implements SegmentEnvironment {
   #answering: ElectionOverrides = { taken: new Set(), yielded: new Set() }
   /** The running burst of each announced address. */
   readonly #bursts = new Map<Ip, object>()
-  #backlog: ((segment: SegmentLiveness, node: ModelNode) => void)[] | undefined
+  #backlog: ((segment: SegmentLivenessMonitor, node: ModelNode) => void)[] | undefined
   #hasChanged = false
   #timerMs = Infinity
   #receivedMs = -Infinity
@@ -203,7 +207,7 @@ export class ModelNode implements SegmentEnvironment {
   start(): void {
     this.stop()
     const { random } = this.#model
-    this.segment = new SegmentLiveness(this, {
+    this.segment = new SegmentLivenessMonitor(this, {
       session: Math.floor(random() * 2 ** 32),
       clockOffsetMs: Math.floor(random() * 5),
     })
@@ -224,7 +228,7 @@ export class ModelNode implements SegmentEnvironment {
   elect(): void {
     const { options, members: all } = this.#model
     const { rankings, nodes, liveness = true, conflictPolicy = "defend" } = options
-    const addresses: RankedAddress[] = []
+    const addresses: AddressElectionRank[] = []
     for (const [ip, ranking] of rankings) {
       if (!ranking.includes(this.index)) continue
       const ahead = ranking.slice(0, ranking.indexOf(this.index))
@@ -234,7 +238,7 @@ export class ModelNode implements SegmentEnvironment {
     const members =
       this.dead.size === 0
         ? all
-        : all.map((each, i): SegmentMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
+        : all.map((each, i): SegmentGossipMember => (this.dead.has(i) ? { ...each, state: "dead" } : each))
     this.run((segment) => {
       this.#own = new Set(addresses.filter(({ role }) => role === "own").map(({ ip }) => ip))
       this.#hasChanged = true
@@ -243,7 +247,7 @@ export class ModelNode implements SegmentEnvironment {
   }
 
   /** Runs `work` in the speaker, then applies its decisions as the interface actor does. */
-  run(work: (segment: SegmentLiveness, node: ModelNode) => void): void {
+  run(work: (segment: SegmentLivenessMonitor, node: ModelNode) => void): void {
     const { segment } = this
     if (segment === undefined) return
     if (this.#backlog !== undefined) return void this.#backlog.push(work)
@@ -282,7 +286,7 @@ export class ModelNode implements SegmentEnvironment {
       })
   }
 
-  probePort({ name, macs: [mac = ""] }: SegmentMember): void {
+  probePort({ name, macs: [mac = ""] }: SegmentGossipMember): void {
     const model = this.#model
     const peer = model.byMac.get(mac)
     if (peer === undefined || !model.routes(this, peer) || !model.routes(peer, this)) return

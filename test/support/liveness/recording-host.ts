@@ -1,16 +1,16 @@
-import type { SegmentLiveness } from "../../../cluster/liveness/segment.ts"
-import type { LivenessEvent, SegmentEnvironment } from "../../../cluster/liveness/state.ts"
+import type { SegmentLivenessMonitor } from "../../../cluster/liveness/segment.ts"
+import type { LivenessEvent, SegmentLivenessEnvironment } from "../../../cluster/liveness/state.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 
-/** The host of a single `SegmentLiveness` that has no network. It records the effects. */
-export class RecordingHost implements SegmentEnvironment {
+/** The host of a single `SegmentLivenessMonitor` that has no network. It records the effects. */
+export class RecordingHost implements SegmentLivenessEnvironment {
   readonly events: LivenessEvent[] = []
   readonly announced: Ip[] = []
   readonly resolved: Ip[] = []
   #nowMs = 1000
 
   /** Advances the clock and runs the segment's timers. */
-  run(segment: SegmentLiveness, forMs: number): void {
+  run(segment: SegmentLivenessMonitor, forMs: number): void {
     const endMs = this.#nowMs + forMs
     while (segment.dueMs <= endMs) {
       this.#nowMs = Math.max(this.#nowMs, segment.dueMs)

@@ -1,18 +1,22 @@
 // Whole speakers behind a managed switch, and a client with a neighbour cache. All frames are real ARP, NDP and heartbeats.
-import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
-import type { Environment, PacketHandlers, PacketSocketApi } from "../../../supervision/environment.ts"
-import { type NeighbourPacket, SimulatedSwitch, type SwitchOptions } from "../../../supervision/simulator/switch.ts"
+import type { ActorEnvironment, PacketSocketHandlers, PacketSocketApi } from "../../../supervision/environment.ts"
+import {
+  type ArpOrNdpPacket,
+  SimulatedSwitch,
+  type SimulatedSwitchOptions,
+} from "../../../supervision/simulator/switch.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster, type Options } from "./cluster.ts"
 
 export interface NetworkOptions extends Options {
-  readonly switch?: SwitchOptions
+  readonly switch?: SimulatedSwitchOptions
   /** The clients are on a second segment, `eth1`: a card with addresses, or a VLAN with the MAC of `eth0` and none. */
   readonly second?: "card" | "vlan"
 }
@@ -20,10 +24,10 @@ export interface NetworkOptions extends Options {
 const claimFrames = { ipv4: "arp-claim", ipv6: "neighbour-advertisement" } as const
 
 /** Returns undefined for a heartbeat. */
-function parse(frame: Uint8Array): (NeighbourPacket & { readonly ip: Ip }) | undefined {
+function parse(frame: Uint8Array): (ArpOrNdpPacket & { readonly ip: Ip }) | undefined {
   if (frame[12] === 0x88) return undefined
   const isArp = frame[13] === 0x06
-  const claim = isArp ? decodeArpClaim(frame) : decodeAdvertisementClaim(frame)
+  const claim = isArp ? decodeArpIpMacBinding(frame) : decodeNdpIpMacBinding(frame)
   const mac = formatMac(frame.subarray(6, 12))
   if (claim.ok) return { type: claim.value.gratuitous ? "announcement" : "reply", ip: claim.value.ip, mac }
   const target = ipFromBytes(isArp ? frame.subarray(38, 42) : frame.subarray(62, 78))
@@ -35,14 +39,14 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
   const hostsByMac = new Map<string, string>()
   /** Hosts whose port on the clients' segment keeps its carrier, and drops all frames or only heartbeats. */
   const blocked = new Map<string, "all" | "heartbeats">()
-  const sent: (NeighbourPacket & { readonly host: string; readonly atMs: number })[] = []
+  const sent: (ArpOrNdpPacket & { readonly host: string; readonly atMs: number })[] = []
 
-  function attach(host: string, environment: Environment): Environment {
+  function attach(host: string, environment: ActorEnvironment): ActorEnvironment {
     const links = environment.packets.interfaces()
     const link = links.ok ? links.value.at(-1) : undefined
     if (link === undefined) throw new Error(`${host} has no interface`)
     hostsByMac.set(formatMac(link.mac), host)
-    const handlers = new Map<string, PacketHandlers>()
+    const handlers = new Map<string, PacketSocketHandlers>()
     const open: PacketSocketApi["open"] = (at, on) => {
       if (at.interfaceIndex !== link.index) return environment.packets.open(at, on)
       const isBlocked = () => blocked.get(host) === "all" || (blocked.has(host) && at.frames === "heartbeat")

@@ -1,12 +1,12 @@
-import type { StreamMessage } from "../../../protocols/memberlist/message.ts"
+import type { GossipTcpMessage } from "../../../protocols/memberlist/message.ts"
 import {
-  encodeAndCompressStream,
-  encryptAndLabelStream,
-  type StreamEncodingOptions,
+  encodeAndCompressGossipStream,
+  encryptAndLabelGossipStream,
+  type GossipStreamEncodingOptions,
 } from "../../../protocols/memberlist/stream.ts"
 
 /** Encodes a message as it appears on a gossip stream. */
 export const encodeStream = (
-  message: StreamMessage,
-  options: StreamEncodingOptions & { readonly shouldCompress: boolean },
-): Uint8Array => encryptAndLabelStream(encodeAndCompressStream(message, options.shouldCompress), options)
+  message: GossipTcpMessage,
+  options: GossipStreamEncodingOptions & { readonly shouldCompress: boolean },
+): Uint8Array => encryptAndLabelGossipStream(encodeAndCompressGossipStream(message, options.shouldCompress), options)

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs"
-import type { PacketMessage, PushPullNode, StreamMessage } from "../../../protocols/memberlist/message.ts"
+import type { GossipUdpMessage, PushPullMemberEntry, GossipTcpMessage } from "../../../protocols/memberlist/message.ts"
 
 /**
  * Vectors recorded from a real memberlist 0.5.1, in `test/support/recordings/memberlist-vectors.json`. Byte strings are hex,
@@ -137,22 +137,22 @@ export function body(fields: Fields): Record<string, unknown> {
   return result
 }
 
-export function message(fields: Fields): PacketMessage & StreamMessage {
+export function message(fields: Fields): GossipUdpMessage & GossipTcpMessage {
   const name = fields["name"] as string
   if (name.startsWith("user")) {
     return { kind: "user", payload: bytes(fields["payload"] as string) }
   }
   if (name === "pushPull") {
     const header = fields["header"] as { Join: boolean }
-    const nodes = (fields["nodes"] as Fields[]).map((node) => body(node) as unknown as PushPullNode)
+    const nodes = (fields["nodes"] as Fields[]).map((node) => body(node) as unknown as PushPullMemberEntry)
     const userState = bytes((fields["userState"] as string | undefined) ?? "")
-    return { kind: "push-pull", join: header.Join, nodes, userState } as unknown as PacketMessage & StreamMessage
+    return { kind: "push-pull", join: header.Join, nodes, userState } as unknown as GossipUdpMessage & GossipTcpMessage
   }
-  return { kind: kinds[name], ...body(fields) } as unknown as PacketMessage & StreamMessage
+  return { kind: kinds[name], ...body(fields) } as unknown as GossipUdpMessage & GossipTcpMessage
 }
 
 /** The messages inside, unwrapped from compression, checksum and compounds. */
-export function leaves(decoded: Decoded): (PacketMessage & StreamMessage)[] {
+export function leaves(decoded: Decoded): (GossipUdpMessage & GossipTcpMessage)[] {
   if (decoded.name === "compound") return (decoded.parts ?? []).flatMap((part) => leaves(part.decoded))
   if (decoded.name === "hasCrc" || decoded.name === "compress") return decoded.decoded ? leaves(decoded.decoded) : []
   return [message(decoded)]

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { BgpCommand, DesiredPeer, RouteGroup, RoutesReport } from "../../../actors/session/messages.ts"
+import type { BgpCommand, DesiredPeer, RouteGroup, AdvertisedRoutesReport } from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, until as untilBy } from "./system.ts"
 
@@ -67,7 +67,7 @@ export function testBackendContract(
       t.timeout(10 * boundMs)
       const routesOf = async (peer: string) => {
         const make = (replyTo: Parameters<typeof routesRequest>[0]) => routesRequest(replyTo, peer)
-        const response = await speaker.system.ask<BgpCommand, RoutesReport>(
+        const response = await speaker.system.ask<BgpCommand, AdvertisedRoutesReport>(
           createActorRef("/speaker/bgp"),
           make,
           10_000,

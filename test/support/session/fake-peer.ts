@@ -1,7 +1,7 @@
 import net from "node:net"
-import { takeFrames } from "../../../protocols/bgp/framing.ts"
-import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
-import { type CapabilityOffer, buildOpen, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
+import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
+import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
+import { type CapabilityOffer, buildOpenMessage, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
 import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
@@ -18,11 +18,11 @@ export interface FakePeer {
 
 export interface FakeConnection {
   readonly socket: net.Socket
-  readonly messages: ReceivedMessage[]
+  readonly messages: ReceivedBgpMessage[]
   readonly routes: Set<string>
   bytes: number
   ended: boolean
-  send(message: Message): void
+  send(message: OutgoingBgpMessage): void
 }
 
 export interface FakeOptions {
@@ -32,15 +32,15 @@ export interface FakeOptions {
   readonly address?: string
   readonly offer?: CapabilityOffer
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
-  readonly answer?: (message: ReceivedMessage, connection: FakeConnection) => void
+  readonly answer?: (message: ReceivedBgpMessage, connection: FakeConnection) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
   const { asn = 64513, holdSeconds = 90, offer = defaultCapabilityOffer, address: at = "127.0.0.1" } = options
   const connections: FakeConnection[] = []
-  const usual = (message: ReceivedMessage, connection: FakeConnection): void => {
+  const usual = (message: ReceivedBgpMessage, connection: FakeConnection): void => {
     if (message.kind !== "open") return
-    connection.send(buildOpen(asn, holdSeconds, "192.0.2.200" as Ip, offer))
+    connection.send(buildOpenMessage(asn, holdSeconds, "192.0.2.200" as Ip, offer))
     connection.send({ kind: "keepalive" })
   }
   const server = net.createServer((socket) => {
@@ -58,7 +58,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
     socket.on("close", () => (connection.ended = true))
     socket.on("data", (bytes) => {
       connection.bytes += bytes.length
-      const frames = takeFrames(rest, bytes)
+      const frames = splitBgpMessages(rest, bytes)
       rest = frames.rest
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })

@@ -1,10 +1,10 @@
-import { takeFrames } from "../../../protocols/bgp/framing.ts"
-import { type NegotiatedParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
-import { buildOpen } from "../../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type ReceivedMessage } from "../../../protocols/bgp/packet.ts"
+import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
+import { type NegotiatedBgpParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
+import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
+import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
 import { extractRoutes } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import type { Cancel, TcpConnection, TcpHandlers, Environment } from "../../../supervision/environment.ts"
+import type { CancelFunction, TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
 
 /** A simulated router that accepts sessions, keeps their routes while they are up, and enforces its hold timer. */
 export interface SimulatedRouter {
@@ -23,7 +23,7 @@ export interface RouterIdentity {
 }
 
 export async function startRouter(
-  environment: Environment,
+  environment: ActorEnvironment,
   address: string,
   identity: RouterIdentity,
 ): Promise<SimulatedRouter> {
@@ -52,18 +52,18 @@ export async function startRouter(
 
 class Session {
   readonly routes = new Set<string>()
-  readonly #environment: Environment
+  readonly #environment: ActorEnvironment
   readonly #connection: TcpConnection
   readonly #identity: RouterIdentity
   readonly #protocolErrors: string[]
   readonly #over: () => void
   #rest: Uint8Array = new Uint8Array(0)
-  #negotiated: NegotiatedParameters | undefined
-  #cancelHold: Cancel = () => {}
-  #cancelBeat: Cancel = () => {}
+  #negotiated: NegotiatedBgpParameters | undefined
+  #cancelHold: CancelFunction = () => {}
+  #cancelBeat: CancelFunction = () => {}
 
   constructor(
-    environment: Environment,
+    environment: ActorEnvironment,
     connection: TcpConnection,
     identity: RouterIdentity,
     protocolErrors: string[],
@@ -80,7 +80,7 @@ class Session {
   readonly handlers: TcpHandlers = {
     opened: () => {},
     data: (bytes) => {
-      const frames = takeFrames(this.#rest, bytes)
+      const frames = splitBgpMessages(this.#rest, bytes)
       this.#rest = frames.rest
       for (const frame of frames.messages) {
         const message = decode(frame, { fourOctet: true })
@@ -100,7 +100,7 @@ class Session {
     this.#over()
   }
 
-  #receive(message: ReceivedMessage): void {
+  #receive(message: ReceivedBgpMessage): void {
     if (this.#negotiated !== undefined && this.#negotiated.holdSeconds > 0) this.#hold(this.#negotiated.holdSeconds)
     switch (message.kind) {
       case "open":
@@ -124,7 +124,7 @@ class Session {
     const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
     if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reason)
     this.#negotiated = verdict.value
-    this.#send(buildOpen(asn, holdSeconds, identifier))
+    this.#send(buildOpenMessage(asn, holdSeconds, identifier))
     this.#beat()
   }
 
@@ -142,7 +142,7 @@ class Session {
     })
   }
 
-  #send(message: Message): void {
+  #send(message: OutgoingBgpMessage): void {
     this.#connection.send(encode(message, { fourOctet: true }))
   }
 }

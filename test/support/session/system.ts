@@ -1,10 +1,10 @@
-import { bgpActor, type BgpConfig } from "../../../actors/session/bgp.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, SessionReport } from "../../../actors/session/messages.ts"
-import type { Actor, ThreadEntry } from "../../../supervision/actor.ts"
+import { bgpActor, type BgpActorConfig } from "../../../actors/session/bgp.ts"
+import type { BgpCommand, BgpReport, DesiredPeer, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { Actor, ThreadEntryPoint } from "../../../supervision/actor.ts"
 import { createRealEnvironment, type EnvironmentOverrides } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import type { Environment } from "../../../supervision/environment.ts"
-import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error"
@@ -14,13 +14,13 @@ export interface LogLine {
 
 /** The BGP actor under a parent that sends the desired state, as in the speaker. */
 export interface Speaker {
-  readonly system: System
+  readonly system: ActorSystem
   readonly lines: LogLine[]
   readonly reports: BgpReport[]
   want(...peers: DesiredPeer[]): void
-  session(name: string): SessionReport | undefined
+  session(name: string): BgpSessionReport | undefined
   /** Waits for the session to reach the state. */
-  reached(name: string, state: SessionReport["state"], boundMs?: number): Promise<SessionReport>
+  reached(name: string, state: BgpSessionReport["state"], boundMs?: number): Promise<BgpSessionReport>
   shutDown(): Promise<boolean>
 }
 
@@ -35,7 +35,7 @@ interface ParentState {
 }
 
 function parentActor(
-  entry: ThreadEntry<BgpCommand>,
+  entry: ThreadEntryPoint<BgpCommand>,
   reported: (report: BgpReport) => void,
 ): Actor<undefined, ParentState, ParentMessage> {
   return {
@@ -61,19 +61,19 @@ function parentActor(
 }
 
 export interface SpeakerOptions {
-  readonly config?: BgpConfig
+  readonly config?: BgpActorConfig
   /** Parts of the environment that a test replaces. */
   readonly parts?: EnvironmentOverrides
   /** Replaces the whole environment. */
-  readonly environment?: Environment
+  readonly environment?: ActorEnvironment
   /** Replaces the native BGP backend. */
-  readonly backend?: ThreadEntry<BgpCommand>
+  readonly backend?: ThreadEntryPoint<BgpCommand>
   /** Runs in a worker thread as in the daemon, with logging disabled. */
   readonly thread?: boolean
 }
 
 /** Retries quickly, because BIRD refuses connections for a second or two after an error. */
-const quick: BgpConfig = { retry: { firstMs: 50, maxMs: 500 } }
+const quick: BgpActorConfig = { retry: { firstMs: 50, maxMs: 500 } }
 
 export function startSpeaker({
   config = quick,
@@ -88,18 +88,19 @@ export function startSpeaker({
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       void lines.push({ level, message, fields })
-  const system = startSystem({
+  const system = startActorSystem({
     name: "bgp-test",
     environment,
     log: { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") },
   })
-  const own: ThreadEntry<BgpCommand> = thread
+  const own: ThreadEntryPoint<BgpCommand> = thread
     ? { kind: "module", url: new URL("bgp-thread.ts", import.meta.url).href, config }
     : { kind: "inline", actor: bgpActor as unknown as Actor<unknown, unknown, BgpCommand>, config }
   const actor = parentActor(backend ?? own, (report) => reports.push(report))
   const parent = system.spawn({ id: "speaker", actor, config: undefined })
   const bgp = createActorRef<BgpCommand>("/speaker/bgp")
-  const session = (name: string): SessionReport | undefined => reports.at(-1)?.sessions.find((one) => one.name === name)
+  const session = (name: string): BgpSessionReport | undefined =>
+    reports.at(-1)?.sessions.find((one) => one.name === name)
   return {
     system,
     lines,

@@ -1,11 +1,11 @@
-import { rankCandidates } from "../../../decisions/announcement/election.ts"
-import { distributeAddresses } from "../../../decisions/announcement/spread.ts"
+import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
+import { spreadAddressesOverNodes } from "../../../decisions/announcement/spread.ts"
 import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
 import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
-import type { PacketHandlers, PacketSocketApi, Environment } from "../../../supervision/environment.ts"
+import type { PacketSocketHandlers, PacketSocketApi, ActorEnvironment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster } from "../liveness/cluster.ts"
 import { put } from "../speaker/harness.ts"
@@ -55,7 +55,7 @@ export class Fleet {
   version = 0
   apiConnected = true
   readonly #conditions = new Map<string, Condition>()
-  readonly #listeners = new Map<string, Set<PacketHandlers>>()
+  readonly #listeners = new Map<string, Set<PacketSocketHandlers>>()
   readonly #groups = { sockets: new Map<string, number>(), frames: new Map<string, number>() }
   readonly #losses = new Map<string, number>()
   readonly #gone = new Set<Ip>()
@@ -88,12 +88,12 @@ export class Fleet {
       this.it.start(host)
     }
     const able = [...this.hosts].sort()
-    const { orders } = distributeAddresses(
+    const { orders } = spreadAddressesOverNodes(
       policy === "spread" ? addresses.map((address) => ({ ip: address, allowed: able, candidates: able })) : [],
     )
     for (const address of addresses) {
       this.#requests.set(address, buildRequest(address))
-      const ranked = rankCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
+      const ranked = rankElectionCandidates(this.hosts, address, () => 0).map(({ node: name }) => name)
       this.#orders.set(address, [...new Set([...(orders.get(address) ?? []), ...ranked])])
     }
   }
@@ -315,11 +315,11 @@ export class Fleet {
       for (const other of groups) if (group !== other) for (const a of group) for (const b of other) each(a, b)
   }
 
-  #watched(host: string, environment: Environment): Environment {
-    const listeners = new Set<PacketHandlers>()
+  #watched(host: string, environment: ActorEnvironment): ActorEnvironment {
+    const listeners = new Set<PacketSocketHandlers>()
     this.#listeners.set(host, listeners)
     this.#known.delete(host)
-    const immediate: Environment["immediate"] = (run) =>
+    const immediate: ActorEnvironment["immediate"] = (run) =>
       environment.immediate(() => {
         this.#known.delete(host)
         run()

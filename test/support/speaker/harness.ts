@@ -1,17 +1,17 @@
 import type { Layer2Command, Layer2Report } from "../../../actors/layer2/messages.ts"
-import type { SpeakerMetrics, SpeakerStatus, StatusQuery } from "../../../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../../../actors/announcer/messages.ts"
 import type { BfdCommand, BfdReport } from "../../../actors/bfd/messages.ts"
-import type { BgpCommand, BgpReport, SessionReport } from "../../../actors/session/messages.ts"
-import type { ObserverRequest } from "../../../actors/probe/messages.ts"
+import type { BgpCommand, BgpReport, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { ProbeThreadRequest } from "../../../actors/probe/messages.ts"
 import { type SpeakerConfig, speakerActor } from "../../../actors/speaker.ts"
-import type { GossipCommand, Member, Members } from "../../../cluster/messages.ts"
+import type { GossipCommand, GossipMember, GossipMemberList } from "../../../cluster/messages.ts"
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
-import type { Actor, Log, ThreadEntry } from "../../../supervision/actor.ts"
-import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
+import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { startSystem } from "../../../supervision/system.ts"
-import type { Environment } from "../../../supervision/environment.ts"
+import { startActorSystem } from "../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { endpoints, ip, node, service } from "../announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../configuration.ts"
 import { MemoryClusterApi } from "../memory-cluster-api.ts"
@@ -39,12 +39,12 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
   const cluster = new MemoryClusterApi()
   const time = virtualTime(over.seed)
   const lines: LogLine[] = []
-  const system = startSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
+  const system = startActorSystem({ name: "speaker", environment: time.environment, log: logTo(lines) })
   const layer2 = recorder<Layer2Command, Layer2Report>()
   const bgp = recorder<BgpCommand, BgpReport>()
-  const gossip = recorder<GossipCommand, Members>()
+  const gossip = recorder<GossipCommand, GossipMemberList>()
   const bfd = recorder<BfdCommand, BfdReport>()
-  const observer = recorder<ObserverRequest, never>()
+  const observer = recorder<ProbeThreadRequest, never>()
   const { gossip: withGossip, seed: _, before, ...config } = over
 
   for (const name of ["alpha", "bravo", "charlie"]) cluster.putNode(node(name))
@@ -105,7 +105,7 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
       how(cluster)
       await quiet()
     },
-    members: (...names: readonly (string | Member)[]) =>
+    members: (...names: readonly (string | GossipMember)[]) =>
       report(gossip, {
         kind: "members",
         members: names.map((name) => (typeof name === "string" ? member(name) : name)),
@@ -137,9 +137,9 @@ export async function speaker(over: Partial<SpeakerConfig> & Harness = {}) {
     paths: () => lastOf(bgp.received, "paths")?.paths,
     events: () => cluster.events.map(({ reason, message }) => `${reason}: ${message}`),
     logged: (message: string) => lines.filter((line) => line.message === message).map(({ fields }) => fields),
-    async status(query: StatusQuery = {}): Promise<SpeakerStatus> {
+    async status(query: SpeakerStatusQuery = {}): Promise<SpeakerStatus> {
       const response = await system.ask<
-        { kind: "status"; query: StatusQuery; replyTo: ActorRef<SpeakerStatus> },
+        { kind: "status"; query: SpeakerStatusQuery; replyTo: ActorRef<SpeakerStatus> },
         SpeakerStatus
       >(root, (replyTo) => ({ kind: "status", query, replyTo }), 1000)
       if (!response.ok) throw new Error(JSON.stringify(response.error))
@@ -161,7 +161,7 @@ export type Speaker = Awaited<ReturnType<typeof speaker>>
 
 const addressOf: Readonly<Record<string, string>> = { alpha: "10.0.0.1", bravo: "10.0.0.2", charlie: "10.0.0.3" }
 
-export const member = (name: string, state: Member["state"] = "alive"): Member => ({
+export const member = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
   name,
   address: addressOf[name] ?? "10.0.0.99",
   port: 7946,
@@ -196,7 +196,7 @@ export function put(
 const noMessages = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }
 
 /** Builds a report for a session with the peer of `plain`. */
-export const sessionReport = (name: string, over: Partial<SessionReport>): SessionReport => ({
+export const sessionReport = (name: string, over: Partial<BgpSessionReport>): BgpSessionReport => ({
   name,
   address: "10.0.0.254",
   port: 179,
@@ -216,7 +216,7 @@ export const sessionReport = (name: string, over: Partial<SessionReport>): Sessi
 
 interface Recorder<M, R> {
   readonly received: Received<M>
-  readonly entry: ThreadEntry<M>
+  readonly entry: ThreadEntryPoint<M>
   loseNext(onLost: () => void): void
   /** The subscriber of the current incarnation. */
   readonly subscriber: ActorRef<R> | undefined
@@ -247,7 +247,7 @@ function recorder<M extends { readonly kind: string }, R>(): Recorder<M, R> {
           return (lose = undefined)
         }
         // Requests the full state after a gap, as the real thread does.
-        replica.apply(message.update as StateUpdate<unknown, unknown, unknown>, context)
+        replica.apply(message.update as DesiredStateUpdate<unknown, unknown, unknown>, context)
       }
       if (!isVersionCheck(message)) received.at(-1)?.push(message)
       if (message.kind === "subscribe") state.subscriber = (message as M & Subscribe<R>).subscriber
@@ -326,7 +326,7 @@ function virtualTime(seed?: number) {
 }
 
 /** Runs pending callbacks in an order that the seed determines. */
-function shuffled(seed: number): Environment["immediate"] {
+function shuffled(seed: number): ActorEnvironment["immediate"] {
   const waiting: (() => void)[] = []
   let state = seed >>> 0
   return (run) => {

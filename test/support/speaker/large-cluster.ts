@@ -1,4 +1,4 @@
-import type { Member } from "../../../cluster/messages.ts"
+import type { GossipMember } from "../../../cluster/messages.ts"
 import { nodeMetaVersion, type NodeMeta } from "../../../cluster/node-meta.ts"
 import type { EndpointFacts } from "../../../config/facts.ts"
 import { poolNamed } from "../configuration.ts"
@@ -9,7 +9,11 @@ export const nodeNames = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => ["alpha", "bravo", "charlie"][i] ?? `node-${i}`)
 
 /** A gossip member that is a Troupe speaker. */
-export const troupeMember = (name: string, state: Member["state"] = "alive", meta: Partial<NodeMeta> = {}): Member => ({
+export const troupeMember = (
+  name: string,
+  state: GossipMember["state"] = "alive",
+  meta: Partial<NodeMeta> = {},
+): GossipMember => ({
   ...member(name, state),
   nodeMeta: { version: nodeMetaVersion, macs: ["02:00:00:00:00:01"], ...meta },
 })

@@ -1,21 +1,24 @@
 import type {
-  Layer2Address,
+  Layer2AddressRole,
   Layer2Command,
-  Layer2TableHeader,
-  Layer2Table,
-  LivenessConfig,
+  Layer2TableSettings,
+  Layer2AddressTableUpdate,
+  Layer2LivenessConfig,
 } from "../../../actors/layer2/messages.ts"
 import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.ts"
-import { PeerTable } from "../../../actors/session/peer-table.ts"
+import { DesiredPeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 
 /** An address of a layer 2 table. The role defaults to `own`. */
-export type Layer2Entry = Omit<Layer2Address, "role"> & { readonly ip: string; readonly role?: Layer2Address["role"] }
+export type Layer2Entry = Omit<Layer2AddressRole, "role"> & {
+  readonly ip: string
+  readonly role?: Layer2AddressRole["role"]
+}
 
 /** Builds the command that replaces the whole table. */
-export const fullTable = (entries: readonly Layer2Entry[], wire?: LivenessConfig): Layer2Table => ({
+export const fullTable = (entries: readonly Layer2Entry[], wire?: Layer2LivenessConfig): Layer2AddressTableUpdate => ({
   kind: "table",
   update: {
     owner: createActorRef("/test"),
@@ -30,8 +33,8 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new DesiredStateReplica<Layer2TableHeader, Ip, Layer2Address>()
-  const withRole = (wanted: Layer2Address["role"]): readonly Layer2Entry[] =>
+  const replica = new DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>()
+  const withRole = (wanted: Layer2AddressRole["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
       .sort((a, b) => (a.ip < b.ip ? -1 : 1))
@@ -54,7 +57,7 @@ export function tablesAfter(messages: readonly Layer2Command[]) {
 
 /** Returns the peers of a BGP thread after each update among `messages`. */
 export function peersAfter(messages: readonly BgpCommand[]): readonly (readonly DesiredPeer[])[] {
-  const table = new PeerTable()
+  const table = new DesiredPeerTable()
   return messages.flatMap((message) => {
     const peers = message.kind === "peers-update" ? table.apply(message, noResync) : undefined
     return peers === undefined ? [] : [peers]
@@ -66,5 +69,5 @@ export const isVersionCheck = ({
   update,
 }: {
   readonly kind: string
-  readonly update?: StateUpdate<unknown, unknown, unknown>
+  readonly update?: DesiredStateUpdate<unknown, unknown, unknown>
 }): boolean => update !== undefined && update.baseVersion === update.version

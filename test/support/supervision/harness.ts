@@ -2,8 +2,8 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Actor, Context, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
-import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
-import { type DeadLetter, startSystem, type System } from "../../../supervision/system.ts"
+import { type Simulator, createSimulator } from "../../../supervision/simulator/environment.ts"
+import { type DeadLetter, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 interface Line {
   readonly level: string
@@ -22,7 +22,7 @@ export function recordingLog(): Log & { readonly lines: Line[] } {
 }
 
 export interface Running {
-  readonly system: System
+  readonly system: ActorSystem
   readonly log: ReturnType<typeof recordingLog>
   readonly dead: DeadLetter[]
 }
@@ -30,7 +30,7 @@ export interface Running {
 export function start(): Running {
   const log = recordingLog()
   const dead: DeadLetter[] = []
-  const system = startSystem({
+  const system = startActorSystem({
     name: "test",
     environment: createRealEnvironment(),
     log,
@@ -79,11 +79,11 @@ export interface Simulated extends Running {
   readonly sim: Simulator
 }
 export function simulated(seed = 1): Simulated {
-  const sim = simulate(seed)
+  const sim = createSimulator(seed)
   const log = recordingLog()
   const dead: DeadLetter[] = []
   const environment = sim.environment("host")
-  const system = startSystem({ name: "test", environment, log, deadLetter: (letter) => void dead.push(letter) })
+  const system = startActorSystem({ name: "test", environment, log, deadLetter: (letter) => void dead.push(letter) })
   return { sim, system, log, dead }
 }
 

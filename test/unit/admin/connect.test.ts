@@ -3,8 +3,8 @@ import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
 import { type ClusterOptions, selectCluster } from "../../../admin/connect/cluster.ts"
-import { withDaemons } from "../../../admin/connect/daemons.ts"
-import { lockLab, unlockLab } from "../../../lab/lock.ts"
+import { withSelectedDaemons } from "../../../admin/connect/daemons.ts"
+import { lockLab, cleanUpAndUnlockLab } from "../../../lab/lock.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { runDrainCommand } from "../../../cli/commands/drain.ts"
@@ -17,7 +17,7 @@ delete process.env["KUBECONFIG"]
 async function fakeLab(t: ExecutionContext, name: string): Promise<string> {
   const lab = createLabLayout(name, 2)
   await lockLab(lab)
-  t.teardown(() => unlockLab(lab))
+  t.teardown(() => cleanUpAndUnlockLab(lab))
   for (const file of ["controller.debug.sock", "node-1.debug.sock", "node-2.debug.sock", "kubeconfig", "api.sock"])
     fs.writeFileSync(`${lab.directory}/${file}`, "")
   return lab.directory
@@ -56,8 +56,8 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
 test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their node", async (t) => {
   const [one, two] = [`reach-a${process.pid}`, `reach-b${process.pid}`]
   const directories = [await fakeLab(t, one), await fakeLab(t, two)]
-  const names = (options: Parameters<typeof withDaemons>[0]) =>
-    withDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
+  const names = (options: Parameters<typeof withSelectedDaemons>[0]) =>
+    withSelectedDaemons(options, async ({ lab, daemons }) => [lab, ...daemons.map(({ at }) => at)])
   t.deepEqual(await names({ lab: two, node: "node-2" }), [two, `${directories[1]}/node-2.debug.sock`])
   t.deepEqual(await names({ kubeconfig: `${directories[0]}/kubeconfig`, node: "node-2" }), [
     one,
@@ -87,7 +87,7 @@ test.serial("a lab is named by --lab or by its kubeconfig, its speakers by their
 })
 
 test.serial("a health port is named by its host and port, also by an IPv6 address", async (t) => {
-  const at = (address: string) => withDaemons({ address }, async ({ daemons: [one] }) => one?.at)
+  const at = (address: string) => withSelectedDaemons({ address }, async ({ daemons: [one] }) => one?.at)
   t.like(await at("192.0.2.1:17472"), { host: "192.0.2.1", port: 17472 })
   t.like(await at(":17472"), { host: "127.0.0.1", port: 17472 })
   t.like(await at("[2001:db8::1]:17472"), { host: "2001:db8::1", port: 17472 })
@@ -99,5 +99,5 @@ test.serial("a health port is named by its host and port, also by an IPv6 addres
 test.serial("a kubeconfig that belongs to no lab names a cluster", async (t) => {
   const file = path.join(temporaryDirectory(), "kubeconfig")
   t.deepEqual(await selectCluster({ kubeconfig: file, context: "prod" }), { kubeconfig: file, context: "prod" })
-  t.regex(await refused(withDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
+  t.regex(await refused(withSelectedDaemons({ socket: "/x", node: "a" }, async () => undefined)), /cannot be combined/)
 })

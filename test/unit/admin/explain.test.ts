@@ -1,6 +1,6 @@
 import test from "ava"
-import { rankCandidates } from "../../../decisions/announcement/election.ts"
-import { createExplainer, explainService } from "../../../admin/planning/explain.ts"
+import { rankElectionCandidates } from "../../../decisions/announcement/election.ts"
+import { createServiceExplainer, explainService } from "../../../admin/planning/explain.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import {
@@ -106,7 +106,7 @@ test("Services that share the address are listed", (t) => {
 })
 
 const web = service("web", { ip: "10.0.0.1", pool: "a" })
-const order = rankCandidates(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
+const order = rankElectionCandidates(nodes, "10.0.0.1" as Ip, () => 0).map((ranked) => ranked.node)
 
 test("layer 2 shows the leader, the standbys and the ineligible nodes", (t) => {
   const [first = "", second = ""] = order
@@ -236,7 +236,7 @@ test("explaining one Service does not affect the explanation of another", (t) =>
   const keys = ["has", "shares", "shares-too", "first", "second", "dual", "stray", "unhappy"].map((n) => `default/${n}`)
   const alone = new Map(keys.map((key) => [key, explainService(objects, key, options)]))
   for (const order of [keys, keys.toReversed(), [...keys, ...keys]]) {
-    const explain = createExplainer(objects, options)
+    const explain = createServiceExplainer(objects, options)
     for (const key of order) t.deepEqual(explain(key), alone.get(key), key)
   }
 })

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { planChanges } from "../../../admin/planning/plan.ts"
+import { planManifestChanges } from "../../../admin/planning/plan.ts"
 import type { Manifest } from "../../../admin/manifests/parse.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
@@ -185,7 +185,7 @@ test("a plan predicts exactly the changes of a real controller", async (t) => {
           const change = drawn(drawing)
           if (change === undefined) continue
           const before = cluster.addresses()
-          const planned = planChanges(cluster.objects(), [manifest(change)], options)
+          const planned = planManifestChanges(cluster.objects(), [manifest(change)], options)
           // Skip changes that the API server rejects, such as a new primary family.
           if ((await cluster.apply(change)) !== undefined) continue
           compared++

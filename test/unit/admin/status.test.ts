@@ -7,7 +7,7 @@ import { promisify } from "node:util"
 import test from "ava"
 import { createCease } from "../../../protocols/bgp/notification.ts"
 import { ceaseSubcode } from "../../../protocols/bgp/iana.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
@@ -29,7 +29,7 @@ const address = `127.9.${(process.pid >> 8) & 255}.${process.pid & 255}`
 
 /** Starts a speaker process with one node, one Service, one responsive peer and one unreachable peer. */
 async function setUp(fake: FakePeer) {
-  const server = await startEmbeddedApi({
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import test, { type ExecutionContext } from "ava"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { Counterparts, differences, type Exchange, latestTime } from "../../support/api-server/replay.ts"
@@ -50,7 +50,12 @@ const binaryMs = Date.parse("2026-11-22T23:47:31Z")
 let nowMs = Date.parse("2026-11-22T23:44:57Z")
 /** The recorded server did not have Troupe's own kinds. */
 const recorded = customResourceDefinitions.filter(({ spec }) => spec.group === "metallb.io")
-const api = await startEmbeddedApi({ listen: [{}], definitions: recorded, nowMs: () => nowMs, bookmarkIntervalMs: 50 })
+const api = await startEmbeddedApiServer({
+  listen: [{}],
+  definitions: recorded,
+  nowMs: () => nowMs,
+  bookmarkIntervalMs: 50,
+})
 const known = new Counterparts()
 
 test.before(async () => {

@@ -1,18 +1,18 @@
 import { respondToArp } from "../../../protocols/arp/respond.ts"
-import { buildArpRequestFrame, decodeArpClaim } from "../../../protocols/arp/claim.ts"
+import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { buildGratuitousArpFrames } from "../../../protocols/arp/gratuitous.ts"
-import { decodeFrame } from "../../../protocols/ethernet/frame.ts"
+import { decodeEthernetFrame } from "../../../protocols/ethernet/frame.ts"
 import { isGroupMac, areBytesEqual } from "../../../protocols/ethernet/mac.ts"
 import type { Ip } from "../../../protocols/ip.ts"
-import { encrypt } from "../../../protocols/memberlist/encryption.ts"
+import { encryptGossip } from "../../../protocols/memberlist/encryption.ts"
 import { lzwDecompress } from "../../../protocols/memberlist/lzw.ts"
-import { encodeMessage, type PacketMessage } from "../../../protocols/memberlist/message.ts"
-import { decodePacket, encodePacket } from "../../../protocols/memberlist/packet.ts"
-import { StreamDecoder } from "../../../protocols/memberlist/stream.ts"
+import { encodeGossipUdpMessage, type GossipUdpMessage } from "../../../protocols/memberlist/message.ts"
+import { decodeGossipPacket, encodeGossipPacket } from "../../../protocols/memberlist/packet.ts"
+import { GossipStreamDecoder } from "../../../protocols/memberlist/stream.ts"
 import { encodeStream } from "../../support/memberlist/stream.ts"
-import { encodeCompound, encodeCompressed } from "../../../protocols/memberlist/wrapping.ts"
-import { buildUnsolicitedFrame } from "../../../protocols/ndp/advertisement.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { encodeCompoundMessage, compressGossipMessage } from "../../../protocols/memberlist/wrapping.ts"
+import { buildUnsolicitedAdvertisementFrame } from "../../../protocols/ndp/advertisement.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
@@ -47,7 +47,7 @@ function checkReply(
   if (verdict.decision === "drop") return undefined
   const { target, frame, senderMac } = verdict
   if (answers.get(target) !== "here") return `a reply for ${target}`
-  const [probe, reply] = [decodeFrame(request), decodeFrame(frame)]
+  const [probe, reply] = [decodeEthernetFrame(request), decodeEthernetFrame(frame)]
   if (!probe.ok || !reply.ok) return "a reply to what is no frame"
   if (!areBytesEqual(reply.value.source, ours)) return "a reply in another's name"
   if (areBytesEqual(senderMac, ours) || isGroupMac(senderMac)) return "a reply to ourselves, or to all"
@@ -56,7 +56,7 @@ function checkReply(
 
 const key = new Uint8Array(32).fill(7)
 const nonce = new Uint8Array(12).fill(1)
-const alive: PacketMessage = {
+const alive: GossipUdpMessage = {
   kind: "alive",
   incarnation: 3,
   node: "charlie",
@@ -66,11 +66,11 @@ const alive: PacketMessage = {
   vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 }
 const messages: readonly Uint8Array[] = [
-  encodeMessage(alive),
-  encodeMessage({ kind: "suspect", incarnation: 3, node: "charlie", from: "bravo" }),
-  encodeMessage({ kind: "ack", seqNo: 9, payload: new Uint8Array() }),
+  encodeGossipUdpMessage(alive),
+  encodeGossipUdpMessage({ kind: "suspect", incarnation: 3, node: "charlie", from: "bravo" }),
+  encodeGossipUdpMessage({ kind: "ack", seqNo: 9, payload: new Uint8Array() }),
 ]
-const compound = encodeCompound(messages)
+const compound = encodeCompoundMessage(messages)
 const label = new Uint8Array()
 const plain = { label, shouldCompress: false, hasChecksum: true }
 const security = { keys: [], label, acceptsPlaintext: true }
@@ -106,7 +106,7 @@ export const targets: readonly Target[] = [
     name: "ARP claims",
     good: buildGratuitousArpFrames(clientMac, vip),
     maxBytes: 120,
-    try: (bytes) => shaped(decodeArpClaim(bytes)),
+    try: (bytes) => shaped(decodeArpIpMacBinding(bytes)),
   },
   {
     name: "neighbour solicitations",
@@ -116,35 +116,35 @@ export const targets: readonly Target[] = [
   },
   {
     name: "neighbour advertisements",
-    good: [buildUnsolicitedFrame(clientMac, vip6)],
+    good: [buildUnsolicitedAdvertisementFrame(clientMac, vip6)],
     maxBytes: 160,
-    try: (bytes) => shaped(decodeAdvertisementClaim(bytes)),
+    try: (bytes) => shaped(decodeNdpIpMacBinding(bytes)),
   },
   {
     name: "gossip packets",
-    good: [compound, encodeCompressed(compound), ...messages, encodePacket(compound, plain)],
+    good: [compound, compressGossipMessage(compound), ...messages, encodeGossipPacket(compound, plain)],
     maxBytes: 400,
-    try: (bytes) => shaped(decodePacket(bytes, security)),
+    try: (bytes) => shaped(decodeGossipPacket(bytes, security)),
   },
   {
     name: "gossip packets with a key",
-    good: [encodePacket(compound, { ...plain, encryption: { key, nonce } })],
+    good: [encodeGossipPacket(compound, { ...plain, encryption: { key, nonce } })],
     maxBytes: 400,
     try(bytes) {
-      const decoded = decodePacket(bytes, sealed)
+      const decoded = decodeGossipPacket(bytes, sealed)
       return decoded.ok && !isGenuine(bytes) ? "a forged packet was taken" : undefined
     },
   },
   {
     name: "gossip packets from a ring that has the key",
-    good: [compound, encodeCompressed(compound), ...messages],
+    good: [compound, compressGossipMessage(compound), ...messages],
     maxBytes: 400,
-    try: (bytes) => shaped(decodePacket(encrypt(bytes, { key, nonce }, label), sealed)),
+    try: (bytes) => shaped(decodeGossipPacket(encryptGossip(bytes, { key, nonce }, label), sealed)),
   },
   { name: "gossip streams", good: [stream], maxBytes: 500, try: decodeInChunks },
   {
     name: "LZW",
-    good: [encodeCompressed(compound).subarray(4)],
+    good: [compressGossipMessage(compound).subarray(4)],
     maxBytes: 600,
     try: (bytes) => shaped(lzwDecompress(bytes, 40_000)),
   },
@@ -167,7 +167,7 @@ export const targets: readonly Target[] = [
   },
 ]
 
-const genuine = encodePacket(compound, { ...plain, encryption: { key, nonce } })
+const genuine = encodeGossipPacket(compound, { ...plain, encryption: { key, nonce } })
 const isGenuine = (bytes: Uint8Array): boolean => bytes.length === genuine.length && areBytesEqual(bytes, genuine)
 
 function shaped(result: { readonly ok: boolean; readonly error?: unknown }): string | undefined {
@@ -176,7 +176,7 @@ function shaped(result: { readonly ok: boolean; readonly error?: unknown }): str
 
 /** Decodes the bytes in chunks, as TCP delivers them. */
 function decodeInChunks(bytes: Uint8Array): string | undefined {
-  const decoder = new StreamDecoder(security, "request")
+  const decoder = new GossipStreamDecoder(security, "request")
   for (let at = 0; at < bytes.length; at += 300) {
     const result = decoder.push(bytes.subarray(at, at + 300))
     if (result) return shaped(result)

@@ -4,7 +4,7 @@ import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
@@ -106,7 +106,7 @@ test("plan reads files, prints text or JSON, and signals a change by its exit co
 })
 
 test("a cluster gives the same results as files", async (t) => {
-  const server = await startEmbeddedApi({
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import { createDrainHandler } from "../../../daemon/drain.ts"
-import { describeDrain } from "../../../admin/status/drain.ts"
+import { describeDrainStatus } from "../../../admin/status/drain.ts"
 
 const service = (over: Partial<DrainedService> = {}): DrainedService => ({
   service: "default/web",
@@ -70,7 +70,7 @@ test("a speaker that does not respond is reported", async (t) => {
 
 test("the drain status has one line for each Service and protocol", (t) => {
   t.is(
-    describeDrain({
+    describeDrainStatus({
       ...statusOf(
         service({ state: "moved" }),
         service({ service: "default/mail", state: "handing-over" }),

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net"
 import path from "node:path"
 import ava from "ava"
 import { parse } from "yaml"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { listCompletions } from "../../../cli/complete.ts"
 import { createTroupeProgram } from "../../../cli/program.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
@@ -15,7 +15,7 @@ import { productionObjects } from "../../support/dashboard/production.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 
 const test = ava.serial
-const server = await startEmbeddedApi({
+const server = await startEmbeddedApiServer({
   listen: [{}],
   definitions: customResourceDefinitions,
   conversions: convertersByCrdName,

@@ -2,10 +2,10 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import test from "ava"
-import { describeMigration } from "../../../cli/commands/migrate-check.ts"
+import { describeMigrationCheck } from "../../../cli/commands/migrate-check.ts"
 import { checkMigration } from "../../../cli/migrate/check.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { kubeconfig, temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { frrConfiguration, frrDefinition, installedMetalLB } from "../../support/cli/installed-metallb.ts"
@@ -45,7 +45,7 @@ test("a native MetalLB from manifests has no blocker, and the next command is sh
     ],
   )
   t.is(
-    describeMigration(found),
+    describeMigrationCheck(found),
     `MetalLB v0.16.1 in metallb-system, installed by manifests, BGP by the speakers
 
 THE SAME
@@ -150,7 +150,7 @@ test("for MetalLB rendered by Argo CD, the check warns that its manifests would 
     ],
   )
   t.regex(
-    describeMigration(found),
+    describeMigrationCheck(found),
     /^MetalLB v0\.16\.1 in metallb-system, installed by its chart without Helm, BGP by frr-k8s\n/,
   )
 })
@@ -335,11 +335,11 @@ test("metrics in PrometheusRules that Troupe does not export are lost", (t) => {
 test("without MetalLB, the check explains how to install", (t) => {
   const found = check()
   t.like(found, { ready: true, findings: [] })
-  t.regex(describeMigration(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
+  t.regex(describeMigrationCheck(found), /^There is no MetalLB in this cluster\.\n[^]*\n {2}helm install metallb /)
 })
 
 test("the check reads a real API server, sets the exit code, and writes nothing", async (t) => {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
+  const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => server.close())
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: installNamespace } })
   for (const object of installedMetalLB({ values: { configInline: { peers: [] } } }))

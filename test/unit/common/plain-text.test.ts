@@ -4,7 +4,7 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { stringify } from "yaml"
-import { createJsonLog } from "../../../daemon/logging.ts"
+import { createJsonLogger } from "../../../daemon/logging.ts"
 import { temporaryDirectory } from "../../support/kubernetes/client/fake-api.ts"
 import { machines, pool, service } from "../../support/cli/small-cluster.ts"
 
@@ -36,7 +36,7 @@ test("explain and plan print untrusted text as readable plain lines", async (t) 
 
 test("a log line has untrusted text truncated and stays valid JSON", (t) => {
   const file = path.join(temporaryDirectory(), "log")
-  const log = createJsonLog("info", fs.openSync(file, "w"))
+  const log = createJsonLogger("info", fs.openSync(file, "w"))
   log.info(hostile, {
     text: hostile,
     error: new Error(hostile),

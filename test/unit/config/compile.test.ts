@@ -1,14 +1,17 @@
 import test from "ava"
-import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
+import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
 import type { ConfigurationFacts } from "../../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../../config/snapshot.ts"
 import { bgpNamed, communityNamed, l2Named, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] => {
+const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileConfigurationOptions = {}): string[] => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error.map(({ text }) => text)
 }
-const compiled = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): ConfigurationSnapshot => {
+const compiled = (
+  facts: Partial<ConfigurationFacts>,
+  options: CompileConfigurationOptions = {},
+): ConfigurationSnapshot => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
   return result.value

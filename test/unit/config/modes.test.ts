@@ -1,15 +1,15 @@
 import test from "ava"
-import { compileConfiguration, type CompileOptions } from "../../../config/compile.ts"
+import { compileConfiguration, type CompileConfigurationOptions } from "../../../config/compile.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts } from "../../../config/facts.ts"
 import type { BgpMode } from "../../../config/modes.ts"
 import { SecretText } from "../../../config/secret-text.ts"
 import { bgpNamed, communityNamed, node, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
-const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}) => {
+const errorsOf = (facts: Partial<ConfigurationFacts>, options: CompileConfigurationOptions = {}) => {
   const result = compileConfiguration({ ...nothing, ...facts }, options)
   return result.ok ? [] : result.error
 }
-const texts = (facts: Partial<ConfigurationFacts>, options: CompileOptions = {}): string[] =>
+const texts = (facts: Partial<ConfigurationFacts>, options: CompileConfigurationOptions = {}): string[] =>
   errorsOf(facts, options).map(({ text }) => text)
 
 const profile = (name: string, spec: BFDProfileSpec = {}) => ({ name, labels: {}, spec })

@@ -1,16 +1,16 @@
 import test from "ava"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { createSecretReader } from "../../../kubernetes/client/facts/secret.ts"
+import { createPasswordSecretParser } from "../../../kubernetes/client/facts/secret.ts"
 import { compileConfiguration } from "../../../config/compile.ts"
 import type { BGPPeerSpec, SecretFacts } from "../../../config/facts.ts"
 import { SecretText } from "../../../config/secret-text.ts"
-import type { Peer } from "../../../config/snapshot.ts"
+import type { ValidatedBgpPeer } from "../../../config/snapshot.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../support/configuration.ts"
 
 const good: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "192.0.2.1" }
 const plain = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
-function read(spec: Partial<BGPPeerSpec>, secrets?: readonly SecretFacts[]): Peer | undefined {
+function read(spec: Partial<BGPPeerSpec>, secrets?: readonly SecretFacts[]): ValidatedBgpPeer | undefined {
   const peers = [peerNamed("p", { ...good, ...spec })]
   const result = compileConfiguration(omitUndefined({ ...nothing, peers, passwordSecrets: secrets }))
   if (!result.ok) throw new Error(result.error.map(({ text }) => text).join("; "))
@@ -95,7 +95,7 @@ test("an annotation enables TTL security", (t) => {
 })
 
 test("a Secret with an empty password turns TCP MD5 off", (t) => {
-  const secret = createSecretReader()({
+  const secret = createPasswordSecretParser()({
     metadata: { name: "s" },
     type: "kubernetes.io/basic-auth",
     data: { password: "" },

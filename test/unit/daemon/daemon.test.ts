@@ -7,7 +7,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import test from "ava"
 import { fetchActorTree } from "../../../admin/connect/debug-client.ts"
-import { startEmbeddedApi } from "../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
 import { createKubeClient } from "../../../lab/kube.ts"
 import * as objects from "../../../lab/objects.ts"
@@ -156,7 +156,7 @@ test.serial("METALLB_BGP_TYPE has MetalLB's values and errors", (t) => {
 })
 
 requires(linux).serial("a speaker that returns to native BGP deletes its FRRConfiguration", async (t) => {
-  const api = await startEmbeddedApi({
+  const api = await startEmbeddedApiServer({
     listen: [{}],
     definitions: [...customResourceDefinitions, ...frrK8sDefinitions],
   })
@@ -181,7 +181,7 @@ test.serial("--help names the flags and exits 0", async (t) => {
 test.serial("the daemon waits for an API server that is down at start, and SIGTERM stops it gracefully", async (t) => {
   t.timeout(60_000)
   // A port that is free now; the API server comes up on it later.
-  const placeholder = await startEmbeddedApi({
+  const placeholder = await startEmbeddedApiServer({
     listen: [{ host: "127.0.0.1", port: 0 }],
     definitions: customResourceDefinitions,
   })
@@ -203,7 +203,10 @@ test.serial("the daemon waits for an API server that is down at start, and SIGTE
   t.is(before.status, 503)
   t.like(await get({ socketPath: socket }, "/healthz"), { status: 200 }, "alive all the same")
 
-  const api = await startEmbeddedApi({ listen: [{ host: "127.0.0.1", port }], definitions: customResourceDefinitions })
+  const api = await startEmbeddedApiServer({
+    listen: [{ host: "127.0.0.1", port }],
+    definitions: customResourceDefinitions,
+  })
   const cluster = createKubeClient(api.url)
   for (const name of ["default", objects.systemNamespace]) await cluster.apply(objects.buildNamespace(name))
   await cluster.apply({
@@ -254,7 +257,7 @@ test.serial("with --exit-with-stdin it ends when standard input does", async (t)
 
 test.serial("a port that cannot be opened is logged, counted and retried, and blocks nothing else", async (t) => {
   t.timeout(90_000)
-  const api = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
+  const api = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
   t.teardown(() => api.close())
   const blocker = createServer().listen(0, "0.0.0.0")
   t.teardown(() => void blocker.close())

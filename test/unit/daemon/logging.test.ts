@@ -2,12 +2,12 @@ import test from "ava"
 import fs from "node:fs"
 import { tmpdir } from "node:os"
 import path from "node:path"
-import { createJsonLog } from "../../../daemon/logging.ts"
+import { createJsonLogger } from "../../../daemon/logging.ts"
 
 test("each line is one JSON object, and lines below the log level are dropped", (t) => {
   const file = path.join(fs.mkdtempSync(path.join(tmpdir(), "troupe-log-")), "log")
   const fd = fs.openSync(file, "w")
-  const log = createJsonLog("info", fd)
+  const log = createJsonLogger("info", fd)
   const itself: Record<string, unknown> = { service: "a/b" }
   itself["itself"] = itself
   log.debug("too much")

@@ -1,8 +1,8 @@
 import { once } from "node:events"
 import tls from "node:tls"
 import test from "ava"
-import { openMetricsPort } from "../../../daemon/http/metrics-port.ts"
-import { createAccessCheck } from "../../../kubernetes/client/access.ts"
+import { startMetricsServer } from "../../../daemon/http/metrics-port.ts"
+import { createTokenAuthorizer } from "../../../kubernetes/client/access.ts"
 import { systemClock, type ClientClock } from "../../../kubernetes/client/time.ts"
 import { connectTo, memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
@@ -12,13 +12,13 @@ for (const year of [1971, 2099])
   test(`a metrics certificate made in ${year} is renewed when the clock is corrected`, async (t) => {
     let wallMs = Date.UTC(year)
     const time: ClientClock = { ...systemClock, wallMs: () => wallMs, after: (_, run) => systemClock.after(20, run) }
-    const access = createAccessCheck({
+    const access = createTokenAuthorizer({
       cluster: await connectTo({ url: `http://${host}:1` }),
       nonResourceURL: "/metrics",
     })
     const log = memoryLog()
     const settings = { minVersion: "TLSv1.3" } as const
-    const served = await openMetricsPort({
+    const served = await startMetricsServer({
       host,
       port: 0,
       certDirectory: "",

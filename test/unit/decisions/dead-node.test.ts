@@ -6,9 +6,9 @@ import {
   type DeadNodeReason,
   describeDeadNodeReason,
 } from "../../../decisions/dead-node.ts"
-import type { NodeSilence } from "../../../cluster/node-watch/watch.ts"
+import type { SilentNodesResult } from "../../../cluster/node-watch/watch.ts"
 
-const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeSilence => ({
+const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): SilentNodesResult => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -30,7 +30,7 @@ const evidence: DeadNodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, NodeSilence])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, SilentNodesResult])[]) => new Map(all)
 
 type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [

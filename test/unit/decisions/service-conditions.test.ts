@@ -3,7 +3,7 @@ import test from "ava"
 import {
   splitBrainCondition,
   type SpeakerFinding,
-  decideCondition,
+  decideServiceCondition,
   reachableCondition,
 } from "../../../decisions/service-conditions.ts"
 import type { ServiceCondition } from "../../../config/facts.ts"
@@ -34,24 +34,24 @@ const rows: readonly Row[] = [
 ]
 for (const [name, present, claims, expected] of rows) {
   test(name, (t) => {
-    const written = decideCondition(splitBrainCondition, present, claims)
+    const written = decideServiceCondition(splitBrainCondition, present, claims)
     if (expected === "Healed") t.like(written, { status: "False", reason: "Healed" })
     else t.deepEqual(written, expected === undefined ? undefined : conditionWith(expected))
     // An unchanged condition is not written again.
-    if (written !== undefined) t.is(decideCondition(splitBrainCondition, written, claims), undefined)
+    if (written !== undefined) t.is(decideServiceCondition(splitBrainCondition, written, claims), undefined)
   })
 }
 
 test("a condition with positive polarity is False during a problem", (t) => {
   const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
-  const wrong = decideCondition(reachableCondition, undefined, [{ reason: "NoReply", message, isFresh: true }])
+  const wrong = decideServiceCondition(reachableCondition, undefined, [{ reason: "NoReply", message, isFresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
-  t.like(decideCondition(reachableCondition, wrong, []), { status: "True" })
+  t.like(decideServiceCondition(reachableCondition, wrong, []), { status: "True" })
   // The node's own report is more specific, but proves nothing alone.
   const own: SpeakerFinding = { reason: "RequestsLost", message: "the ARP requests are lost", isFresh: true }
   const both: readonly SpeakerFinding[] = [{ reason: "NoReply", message, isFresh: true }, own]
-  t.like(decideCondition(reachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
-  t.like(decideCondition(reachableCondition, wrong, [own]), { status: "True" })
+  t.like(decideServiceCondition(reachableCondition, wrong, both), { status: "False", reason: "RequestsLost" })
+  t.like(decideServiceCondition(reachableCondition, wrong, [own]), { status: "True" })
 })
 
 test("identical reports of a thousand speakers are aggregated in one pass", (t) => {
@@ -66,7 +66,11 @@ test("identical reports of a thousand speakers are aggregated in one pass", (t) 
     isFresh: true,
   }
   const reports = Array.from({ length: 1000 }, () => report)
-  t.like(decideCondition(reachableCondition, undefined, reports), { status: "False" })
+  t.like(decideServiceCondition(reachableCondition, undefined, reports), { status: "False" })
   t.true(reads < 10_000, `${reads} reads`)
-  t.is(decideCondition(reachableCondition, undefined, reports.slice(1)), undefined, "one node may have a session")
+  t.is(
+    decideServiceCondition(reachableCondition, undefined, reports.slice(1)),
+    undefined,
+    "one node may have a session",
+  )
 })

@@ -1,19 +1,19 @@
 import test from "ava"
 import fc from "fast-check"
-import { combineAttempts } from "../../../diagnosis/attempts.ts"
+import { combineDiagnosisAttempts } from "../../../diagnosis/attempts.ts"
 import { planProbes } from "../../../diagnosis/plan.ts"
-import { buildDiagnosisIndex } from "../../../admin/diagnose/diagnosis-index.ts"
+import { buildDiagnosisInputIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
-import type { DiagnosisInput, NetworkEvidence } from "../../../diagnosis/input.ts"
+import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
   ObservationByProbe,
-  ResolutionObservation,
+  NeighborResolutionObservation,
   ConnectionAttempt,
-  ObservedEndpoint,
+  EndpointConnectionResult,
   ObservedInterface,
-  Observations,
-  ObservedReply,
+  NodeProbeResults,
+  ObservedNeighborReply,
   BgpConnectionAttempts,
 } from "../../../diagnosis/observations.ts"
 import { type JsonObject, getObjectAt } from "../../../kubernetes/client/json.ts"
@@ -40,12 +40,16 @@ const macs: Readonly<Record<string, string>> = {
 }
 const macOf = (node: string): string => macs[node] ?? ""
 
-const reply = (node: string, afterMs = 0.2): ObservedReply => ({ mac: macOf(node), node, afterMs })
-const foreignReply: ObservedReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
-const probeResult = (replies: readonly ObservedReply[]) => ({ requestsSent: 3, replies })
-const three = (one: ObservedReply) => [one, one, one]
+const reply = (node: string, afterMs = 0.2): ObservedNeighborReply => ({ mac: macOf(node), node, afterMs })
+const foreignReply: ObservedNeighborReply = { mac: "5a:0c:1e:77:90:b2", afterMs: 0.3 }
+const probeResult = (replies: readonly ObservedNeighborReply[]) => ({ requestsSent: 3, replies })
+const three = (one: ObservedNeighborReply) => [one, one, one]
 
-const answerers = (node: string, leader: string, more: Partial<ResolutionObservation> = {}): ResolutionObservation => ({
+const answerers = (
+  node: string,
+  leader: string,
+  more: Partial<NeighborResolutionObservation> = {},
+): NeighborResolutionObservation => ({
   address,
   interface: "eth0",
   ownMac: macOf(node),
@@ -62,7 +66,7 @@ const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
 
 const pods = (outcomes: readonly ConnectionAttempt[]): ObservationByProbe["endpoints"] => ({
   endpoints: nodes.map(
-    (node, i): ObservedEndpoint => ({
+    (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
       port: 80,
       node,
@@ -114,7 +118,7 @@ const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath
 })
 
 type Seen = { readonly [Name in keyof ObservationByProbe]?: ObservationByProbe[Name] }
-const by = (node: string, seen: Seen): Observations => ({
+const by = (node: string, seen: Seen): NodeProbeResults => ({
   service: "default/web",
   node,
   atMs: 0,
@@ -122,14 +126,14 @@ const by = (node: string, seen: Seen): Observations => ({
   answers: Object.fromEntries(Object.entries(seen).map(([name, one]) => [name, { observation: one }])),
 })
 
-function verdictOf(objects: readonly JsonObject[], network: NetworkEvidence, client?: string) {
+function verdictOf(objects: readonly JsonObject[], network: NetworkProbeResults, client?: string) {
   return diagnose({ ...knownOf(objects, client), network })
 }
 
 const http = { address, protocol: "TCP", port: 80, source: "192.0.2.11", interface: "eth0" }
 
 function knownOf(objects: readonly JsonObject[], client?: string): DiagnosisInput {
-  const index = buildDiagnosisIndex({
+  const index = buildDiagnosisInputIndex({
     objects: set(...objects),
     installNamespace,
     loadBalancerClass: "",
@@ -160,7 +164,7 @@ const {
 /** Returns the observations of a healthy segment, with overrides. */
 function segment(
   changes: {
-    readonly found?: Partial<ResolutionObservation>
+    readonly found?: Partial<NeighborResolutionObservation>
     readonly ingress?: ConnectionAttempt & { readonly protocol?: string }
     readonly pods?: readonly ConnectionAttempt[]
     readonly localPods?: readonly ConnectionAttempt[]
@@ -170,7 +174,7 @@ function segment(
     readonly returnPath?: ObservationByProbe["returnPath"]
     readonly clients?: readonly string[]
   } = {},
-): NetworkEvidence {
+): NetworkProbeResults {
   const others = [one, two].map((node) =>
     by(node, {
       answerers: [answerers(node, leader, changes.found)],
@@ -199,7 +203,7 @@ function segment(
 }
 
 const deaf = { byBroadcast: probeResult([]), byUnicast: probeResult([]) }
-const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkEvidence, string]>> = {
+const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeResults, string]>> = {
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
@@ -323,7 +327,7 @@ const unreachable: ConnectionAttempt = {
   afterMs: 1,
   unreachable: { by: "192.0.2.1", reason: "no route to the network" },
 }
-const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkEvidence => ({
+const byRouter = (outcome: ConnectionAttempt, back = returnPath(true)): NetworkProbeResults => ({
   kind: "probed",
   observations: nodes.map((node) =>
     by(node, {
@@ -409,7 +413,7 @@ test("a missing return route to the client is detected", (t) => {
 })
 
 test("without --from, the return path is checked for the last client", (t) => {
-  const wayTo = (network: NetworkEvidence, client?: string) =>
+  const wayTo = (network: NetworkProbeResults, client?: string) =>
     verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
@@ -561,7 +565,7 @@ test("a node that is cut off is not taken for a broken Pod network", (t) => {
 })
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
-  const again = combineAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
+  const again = combineDiagnosisAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
   t.like(again, { state: "works", warnings: [`an earlier attempt failed because TCP port 80 times out on ${leader}`] })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
   const closed = verdictOf(
@@ -572,7 +576,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
   t.regex(quiet.line, /passed all possible checks: .* Cannot be tested from here: .*UDP port 80/)
-  t.is(combineAttempts(closed, quiet).cause, "udp-port-closed")
+  t.is(combineDiagnosisAttempts(closed, quiet).cause, "udp-port-closed")
 })
 
 /** Picks the healthy value in most cases, so that single faults are as common as combined ones. */
@@ -582,7 +586,7 @@ const anyAttempt = mostly(accepted, refused, silent, unreachable)
 const anyReturnPath = mostly(returnPath(true), returnPath(false), returnPath(false, 9))
 const anySegment = fc
   .record({
-    found: mostly<Partial<ResolutionObservation>>(
+    found: mostly<Partial<NeighborResolutionObservation>>(
       {},
       deaf,
       { isInSubnet: false },

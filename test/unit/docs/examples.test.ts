@@ -1,7 +1,7 @@
 import fs from "node:fs"
 import test from "ava"
 import { parseAllDocuments } from "yaml"
-import { planChanges } from "../../../admin/planning/plan.ts"
+import { planManifestChanges } from "../../../admin/planning/plan.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 import { installNamespace, plannedCluster } from "../../support/cli/planned-cluster.ts"
 
@@ -25,7 +25,10 @@ for (const [file, addresses] of Object.entries(expectedAddresses)) {
       (document) => document.toJS() as JsonObject,
     )
     const manifests = objects.map((object) => ({ file, object, findLine: () => 1 }))
-    t.deepEqual(planChanges(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors, [])
+    t.deepEqual(
+      planManifestChanges(cluster.objects(), manifests, { installNamespace, loadBalancerClass: "" }).errors,
+      [],
+    )
     for (const object of objects) t.is(await cluster.apply(object), undefined)
     cluster.startController()
     await cluster.settled()

@@ -1,11 +1,11 @@
 import test from "ava"
-import { isCallAllowed, type ApiCall, readGrantedRules } from "../../../dev-cluster/roles.ts"
+import { isApiCallAllowed, type KubernetesApiCall, readGrantedRbacRules } from "../../../dev-cluster/roles.ts"
 
 /**
  * The API calls of MetalLB's own programs. "all" means all namespaces or a cluster-scoped object, and the programs exit if
  * that is denied. "own" means their own namespace.
  */
-const calls: readonly ApiCall[] = [
+const calls: readonly KubernetesApiCall[] = [
   ...rights("both", "all", "", ["services", "namespaces", "nodes"], ["list", "watch"]),
   ...rights("both", "all", "", ["events"], ["create", "patch"]),
   ...rights("both", "all", "metallb.io", ["configurationstates"], ["list", "watch"]),
@@ -50,7 +50,7 @@ function rights(
   resources: readonly string[],
   verbs: readonly string[],
   name?: string,
-): readonly ApiCall[] {
+): readonly KubernetesApiCall[] {
   const about = { group, ...(where === "own" && { namespace: "metallb-system" }), ...(name !== undefined && { name }) }
   return (role === "both" ? ["controller", "speaker"] : [role]).flatMap((account) =>
     resources.flatMap((resource) => verbs.map((verb) => ({ account, verb, resource, ...about }))),
@@ -58,7 +58,7 @@ function rights(
 }
 
 test("deploy/rbac.yaml grants all permissions that MetalLB's own programs need", (t) => {
-  const rules = readGrantedRules()
-  const refused = calls.filter((call) => !rules.some((granted) => isCallAllowed(granted, call)))
+  const rules = readGrantedRbacRules()
+  const refused = calls.filter((call) => !rules.some((granted) => isApiCallAllowed(granted, call)))
   t.deepEqual(refused, [])
 })

@@ -2,10 +2,10 @@ import test from "ava"
 import fc from "fast-check"
 import ipaddr from "ipaddr.js"
 import { getPrefixBounds, rangeToPrefixes } from "../../../protocols/ip-range.ts"
-import { type Family, type Ip, ipFromNumber, ipToBytes, ipToNumber, parseIp } from "../../../protocols/ip.ts"
+import { type IpFamily, type Ip, ipFromNumber, ipToBytes, ipToNumber, parseIp } from "../../../protocols/ip.ts"
 import { getAddressBits, parsePrefix, toEnclosingPrefix, prefixContains } from "../../../protocols/prefix.ts"
 
-const ip = (family: Family): fc.Arbitrary<Ip> =>
+const ip = (family: IpFamily): fc.Arbitrary<Ip> =>
   fc.bigInt({ min: 0n, max: (1n << BigInt(getAddressBits(family))) - 1n }).map((number) => ipFromNumber(number, family))
 const anyIp = fc.oneof(ip("ipv4"), ip("ipv6"))
 
@@ -31,7 +31,7 @@ test("arbitrary text parses exactly like a strict address in ipaddr.js", (t) => 
 test("prefix containment agrees with ipaddr.js", (t) => {
   fc.assert(
     fc.property(anyIp, anyIp, fc.nat(128), (a, b, n) => {
-      const family: Family = a.includes(":") ? "ipv6" : "ipv4"
+      const family: IpFamily = a.includes(":") ? "ipv6" : "ipv4"
       const prefix = toEnclosingPrefix(a, n % (getAddressBits(family) + 1))
       t.true(prefixContains(prefix, a))
       t.deepEqual(parsePrefix(prefix.text), prefix)
@@ -45,7 +45,7 @@ test("prefix containment agrees with ipaddr.js", (t) => {
 test("a range converts to the minimal sorted list of blocks that covers it exactly", (t) => {
   fc.assert(
     fc.property(
-      fc.constantFrom<Family>("ipv4", "ipv6"),
+      fc.constantFrom<IpFamily>("ipv4", "ipv6"),
       fc.bigInt(0n, 0xffff_ffffn),
       fc.bigInt(0n, 5000n),
       (f, a, n) => {

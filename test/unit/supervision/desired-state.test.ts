@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import { setOrDelete } from "../../../common/collections.ts"
-import { DesiredState, DesiredStateReplica, type StateUpdate } from "../../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
 
 const small = fc.nat(4)
 const step = fc.record({
@@ -33,7 +33,7 @@ test("a replica holds only states that its owner had, and the newest after one v
     const textOf = ({ header, entries }: typeof owner | typeof replica) =>
       `${header} ${[...entries].map(String).sort().join(" ")}`
     const history = new Set([textOf(replica)])
-    const channel: StateUpdate<number, number, number>[] = []
+    const channel: DesiredStateUpdate<number, number, number>[] = []
     const send = (update: (typeof channel)[number] | undefined) => update && channel.push(update)
     const deliver = () => {
       const update = channel.shift()

@@ -1,7 +1,7 @@
 import test from "ava"
 import type { Actor } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
-import { startSystem } from "../../../supervision/system.ts"
+import { startActorSystem } from "../../../supervision/system.ts"
 import { memoryLog, until } from "../../support/kubernetes/client/fake-api.ts"
 
 test("workers that hang while loading do not pile up, and the thread restarts when they exit", async (t) => {
@@ -10,7 +10,7 @@ test("workers that hang while loading do not pile up, and the thread restarts wh
   const { timers } = createRealEnvironment()
   const environment = createRealEnvironment({ timers: { ...timers, after: (ms, run) => timers.after(ms / 100, run) } })
   const log = memoryLog()
-  const system = startSystem({ name: "test", environment, log })
+  const system = startActorSystem({ name: "test", environment, log })
   t.teardown(() => system.stop())
   const parent: Actor<undefined, undefined, never> = {
     kind: "parent",

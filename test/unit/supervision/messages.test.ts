@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
-import type { Actor, AskFailure, Context, Exit, MailboxLimits } from "../../../supervision/actor.ts"
+import type { Actor, ActorRequestFailure, Context, ActorExit, MailboxLimits } from "../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createActorRef, startSystem } from "../../../supervision/system.ts"
-import type { Environment } from "../../../supervision/environment.ts"
+import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { type Inside, nodeAt, recordingLog, scripted, simulated, start } from "../../support/supervision/harness.ts"
 
 const withinMs = 100_000
@@ -188,12 +188,12 @@ test("a periodic timer keeps its schedule and skips ticks that a slow handler mi
 })
 
 interface WatchFixture {
-  readonly exits: Exit[]
+  readonly exits: ActorExit[]
   readonly watcher: ActorRef<Message>
 }
-type Message = Exit | ((context: Context<Message>) => void)
+type Message = ActorExit | ((context: Context<Message>) => void)
 function startWatcher({ system }: ReturnType<typeof simulated>): WatchFixture {
-  const exits: Exit[] = []
+  const exits: ActorExit[] = []
   const actor: Actor<undefined, undefined, Message> = {
     kind: "watcher",
     start: () => undefined,
@@ -279,7 +279,7 @@ test("ask returns a reply or times out, and a late reply is a dead letter", asyn
 
 test("ask fails immediately if the target is missing or crashes, even during a slow cleanup", async (t) => {
   const { sim, system } = simulated()
-  const kindOf = (response: { ok: true; value: string } | { ok: false; error: AskFailure }) =>
+  const kindOf = (response: { ok: true; value: string } | { ok: false; error: ActorRequestFailure }) =>
     response.ok ? response.value : response.error.kind === "exit" ? response.error.exit.reason : response.error.kind
   const startMs = sim.nowMs()
   t.is(kindOf(await sim.settle(system.ask(createActorRef<Request>("/missing"), request, 60_000), { withinMs })), "gone")
@@ -326,7 +326,7 @@ for (const [costMs, limitMs] of [
   test(`a thousand busy actors at ${costMs} ms a message yield to the event loop within ${limitMs} ms`, (t) => {
     let nowMs = 0
     let callbacks: (() => void)[] = []
-    const environment: Environment = {
+    const environment: ActorEnvironment = {
       ...createRealEnvironment(),
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
       immediate(run) {
@@ -334,7 +334,7 @@ for (const [costMs, limitMs] of [
         return () => {}
       },
     }
-    const system = startSystem({ name: "slices", environment, log: recordingLog() })
+    const system = startActorSystem({ name: "slices", environment, log: recordingLog() })
     const handled = new Map<number, number>()
     const busy: Actor<number, number, "go"> = {
       kind: "busy",

@@ -1,7 +1,13 @@
 import test from "ava"
 import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
 import { createRealEnvironment } from "../../../supervision/real-environment.ts"
-import type { Endpoint, TcpConnection, TcpHandlers, TcpListener, TcpTarget } from "../../../supervision/environment.ts"
+import type {
+  Endpoint,
+  TcpConnection,
+  TcpHandlers,
+  TcpListener,
+  TcpConnectOptions,
+} from "../../../supervision/environment.ts"
 import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"
@@ -92,7 +98,7 @@ async function listen(address: string, on: (connection: TcpConnection) => TcpHan
   if (!outcome.ok) throw new Error(outcome.error.message)
   return outcome.value
 }
-const to = (endpoint: Endpoint, more: Partial<TcpTarget> = {}): TcpTarget => ({
+const to = (endpoint: Endpoint, more: Partial<TcpConnectOptions> = {}): TcpConnectOptions => ({
   ...endpoint,
   timeoutMs: 10_000,
   ...more,
@@ -152,7 +158,7 @@ test("each TCP failure (refused, timeout, bad port, host name, foreign source) c
   const listener = await listen("127.0.0.1", () => recorder().handlers)
   const { port } = listener.local
   listener.close()
-  const cases: [TcpTarget, RegExp][] = [
+  const cases: [TcpConnectOptions, RegExp][] = [
     [to({ address: "127.0.0.1", port }), /^closed ECONNREFUSED$/],
     [to({ address: "127.0.0.1", port: 70_000 }), /^closed EINVAL$/],
     [to({ address: "localhost", port }), /^closed EINVAL$/],

@@ -1,12 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
-import type { RestartType, SupervisionPolicy } from "../../../supervision/actor.ts"
+import type { ActorRestartPolicy, SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
-  defaultPolicy,
+  defaultSupervisionPolicy,
   type SupervisorEffect,
-  onExit,
+  decideOnChildExit,
   type SupervisedChild,
-  type Supervisor,
+  type SupervisorState,
 } from "../../../supervision/policy.ts"
 
 const crash = { reason: "crash", error: "boom" } as const
@@ -17,12 +17,12 @@ const middle = { u32: () => 2 ** 31 }
 function supervisor(
   policy: Partial<SupervisionPolicy>,
   children: Record<string, Partial<SupervisedChild>>,
-): Supervisor {
+): SupervisorState {
   const all = Object.entries(children).map(([id, child]): [string, SupervisedChild] => [
     id,
     { restart: "permanent", failures: 0, readySinceMs: 0, ...child },
   ])
-  return { policy: { ...defaultPolicy, ...policy }, children: new Map(all), recentMs: [] }
+  return { policy: { ...defaultSupervisionPolicy, ...policy }, children: new Map(all), recentMs: [] }
 }
 
 const abc = { a: {}, b: {}, c: {} }
@@ -43,11 +43,11 @@ const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] 
 ]
 for (const [strategy, id, expected] of strategies) {
   test(`${strategy}: ${id} of a, b, c crashes`, (t) => {
-    t.deepEqual(onExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
+    t.deepEqual(decideOnChildExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
   })
 }
 
-const types: [RestartType, "crash" | "normal", boolean][] = [
+const types: [ActorRestartPolicy, "crash" | "normal", boolean][] = [
   ["permanent", "crash", true],
   ["permanent", "normal", true],
   ["transient", "crash", true],
@@ -58,14 +58,14 @@ const types: [RestartType, "crash" | "normal", boolean][] = [
 for (const [restart, reason, again] of types) {
   test(`a ${restart} child that ends by ${reason} is ${again ? "started again" : "forgotten"}`, (t) => {
     const before = supervisor({ strategy: "one_for_all" }, { a: { restart }, b: {} })
-    const [, effects] = onExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
+    const [, effects] = decideOnChildExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
     t.deepEqual(effects, again ? [{ kind: "stop", ids: ["b"] }, started(["a", "b"])] : [{ kind: "forget", ids: ["a"] }])
   })
 }
 
 test("a temporary sibling that is stopped with the others does not come back", (t) => {
   const before = supervisor({ strategy: "one_for_all" }, { a: {}, b: { restart: "temporary" }, c: {} })
-  t.deepEqual(onExit(before, "a", crash, 10, middle)[1], [
+  t.deepEqual(decideOnChildExit(before, "a", crash, 10, middle)[1], [
     { kind: "stop", ids: ["c", "b"] },
     { kind: "forget", ids: ["b"] },
     started(["a", "c"]),
@@ -74,26 +74,32 @@ test("a temporary sibling that is stopped with the others does not come back", (
 
 test("the exit of an unknown child changes nothing", (t) => {
   const before = supervisor({}, abc)
-  t.deepEqual(onExit(before, "d", crash, 10, middle), [before, []])
+  t.deepEqual(decideOnChildExit(before, "d", crash, 10, middle), [before, []])
 })
 
 test("the supervisor gives up exactly when restarts exceed the intensity within the window", (t) => {
   let now = supervisor({ intensity: { restarts: 3, withinMs: 1_000 } }, abc)
   for (const atMs of [0, 400, 800]) {
-    const [next, effects] = onExit(now, "a", crash, atMs, middle)
+    const [next, effects] = decideOnChildExit(now, "a", crash, atMs, middle)
     t.is(effects[0]?.kind, "start")
     now = next
   }
-  const [, effects] = onExit(now, "b", crash, 999, middle)
+  const [, effects] = decideOnChildExit(now, "b", crash, 999, middle)
   t.deepEqual(effects, [{ kind: "give-up", error: "b needed more than 3 restarts within 1000 ms; last: boom" }])
   // The first has left the window.
-  t.is(onExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
+  t.is(decideOnChildExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
 })
 
 test("the back-off doubles up to its maximum and starts over after a quiet period", (t) => {
   const policy = { backoff: { minMs: 10, maxMs: 100, jitter: 0 }, intensity: { restarts: 100, withinMs: 500 } }
   const delays = [0, 1, 2, 3, 4, 40].map((failures) => {
-    const [, effects] = onExit(supervisor(policy, { a: { failures, readySinceMs: 100 } }), "a", crash, 200, middle)
+    const [, effects] = decideOnChildExit(
+      supervisor(policy, { a: { failures, readySinceMs: 100 } }),
+      "a",
+      crash,
+      200,
+      middle,
+    )
     return effects[0]?.kind === "start" ? [effects[0].afterMs, effects[0].failures] : undefined
   })
   t.deepEqual(delays, [
@@ -105,7 +111,7 @@ test("the back-off doubles up to its maximum and starts over after a quiet perio
     [100, 41],
   ])
   const quiet = (readySinceMs: number | undefined, nowMs: number) =>
-    onExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
+    decideOnChildExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
   t.deepEqual(quiet(100, 600), [started(["a"], 10, 1)])
   t.deepEqual(quiet(100, 599), [started(["a"], 80, 4)])
   // The child never became ready, so it had no quiet period.
@@ -117,7 +123,7 @@ test("jitter stays within its share, and neither input nor children are changed"
     fc.property(fc.nat(0xffffffff), fc.nat(12), (draw, failures) => {
       const before = supervisor({ backoff: { minMs: 10, maxMs: 1_000, jitter: 0.25 } }, { a: { failures }, b: {} })
       const copy = structuredClone(before)
-      const [after, effects] = onExit(before, "a", crash, 10, { u32: () => draw })
+      const [after, effects] = decideOnChildExit(before, "a", crash, 10, { u32: () => draw })
       const base = Math.min(1_000, 10 * 2 ** failures)
       const [start] = effects
       t.true(start?.kind === "start" && start.afterMs >= base * 0.75 && start.afterMs <= base * 1.25)
@@ -129,5 +135,5 @@ test("jitter stays within its share, and neither input nor children are changed"
 
 test("unlimited intensity stores no restart times", (t) => {
   const before = supervisor({ intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 1_000 } }, abc)
-  t.deepEqual(onExit(before, "a", crash, 10, middle)[0].recentMs, [])
+  t.deepEqual(decideOnChildExit(before, "a", crash, 10, middle)[0].recentMs, [])
 })

@@ -2,15 +2,15 @@ import test from "ava"
 import fc from "fast-check"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { type Simulator, simulate } from "../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem, type System } from "../../../supervision/system.ts"
-import type { PacketSocket, TcpConnection, BoundUdpSocket, Environment } from "../../../supervision/environment.ts"
+import { type Simulator, createSimulator } from "../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import type { PacketSocket, TcpConnection, BoundUdpSocket, ActorEnvironment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
 
 const withinMs = 600_000
 
-function systemOn(environment: Environment): System {
-  return startSystem({ name: "simulated", environment, log: recordingLog() })
+function systemOn(environment: ActorEnvironment): ActorSystem {
+  return startActorSystem({ name: "simulated", environment, log: recordingLog() })
 }
 
 /** Greets the others by UDP, and crashes now and then. */
@@ -48,7 +48,7 @@ const hostActor: Actor<{ readonly address: string }, undefined, never> = {
 }
 
 async function greetings(seed: number): Promise<readonly string[]> {
-  const sim = simulate(seed, { network: { loss: 0.1 } })
+  const sim = createSimulator(seed, { network: { loss: 0.1 } })
   const systems = ["a", "b", "c"].map((name) => systemOn(sim.environment(name)))
   systems.forEach((system, at) => {
     system.spawn({ id: "house", actor: hostActor, config: { address: `10.0.0.${at + 1}` } })
@@ -76,7 +76,7 @@ test("the same seed gives the same run, and another seed a different one", async
 })
 
 test("virtual hours pass instantly, and a failed wait names the seed", async (t) => {
-  const sim = simulate(42)
+  const sim = createSimulator(42)
   const environment = sim.environment("a")
   const fired: number[] = []
   environment.timers.after(3_600_000, () => void fired.push(environment.clock.monotonicMs()))
@@ -94,7 +94,7 @@ test("virtual hours pass instantly, and a failed wait names the seed", async (t)
 
 async function openUdp(
   sim: Simulator,
-  environment: Environment,
+  environment: ActorEnvironment,
   address: string,
   got: string[],
 ): Promise<BoundUdpSocket> {
@@ -105,7 +105,7 @@ async function openUdp(
 }
 
 test("datagrams are subject to partitions, pauses and loss, and a killed host is silent until it restarts", async (t) => {
-  const sim = simulate(1)
+  const sim = createSimulator(1)
   const got: string[] = []
   const a = await openUdp(sim, sim.environment("a"), "0.0.0.0", [])
   await openUdp(sim, sim.environment("b"), "10.0.0.2", got)
@@ -146,7 +146,7 @@ interface Talk {
   readonly events: string[]
   readonly connection: TcpConnection
 }
-function dial(environment: Environment, port: number, timeoutMs = 1_000): Talk {
+function dial(environment: ActorEnvironment, port: number, timeoutMs = 1_000): Talk {
   const events: string[] = []
   const connection = environment.network.connectTcp(
     { address: "10.0.0.2", port, timeoutMs },
@@ -160,7 +160,7 @@ function dial(environment: Environment, port: number, timeoutMs = 1_000): Talk {
 }
 
 test("streams stay in order through loss and a short partition, and can be refused, time out or be reset", async (t) => {
-  const sim = simulate(2, { network: { loss: 0.3 } })
+  const sim = createSimulator(2, { network: { loss: 0.3 } })
   const [a, b] = [sim.environment("a"), sim.environment("b")]
   const received: string[] = []
   await b.network.listenTcp(
@@ -206,7 +206,7 @@ test("streams stay in order through loss and a short partition, and can be refus
 })
 
 test("broadcast, unicast and multicast frames are delivered, but not to the sender or over a dead link", (t) => {
-  const sim = simulate(3)
+  const sim = createSimulator(3)
   const received: string[] = []
   const join = (host: string) => {
     const { packets } = sim.environment(host)
@@ -300,7 +300,7 @@ function planned(
   }
 }
 type Blow = "crash" | "late"
-const pause = (environment: Environment, ms: number) =>
+const pause = (environment: ActorEnvironment, ms: number) =>
   new Promise<void>((resolve) => void environment.timers.after(ms, resolve))
 const generous = {
   intensity: { restarts: 10_000, withinMs: 1_000 },
@@ -322,7 +322,7 @@ test("after any crashes, each permanent child runs exactly once, and stop leaves
       fc.array(fc.tuple(fc.nat(200), fc.nat(1_000), fc.constantFrom("crash", "late", "kill")), { maxLength: 20 }),
       fc.nat(),
       async (plan, crashes, seed) => {
-        const sim = simulate(seed)
+        const sim = createSimulator(seed)
         const system = systemOn(sim.environment("a"))
         const alive = new Map<string, number>()
         system.spawn({ id: plan.id, actor: planned(plan, new Map(), alive), config: undefined })

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { Actor, Context, Exit } from "../../../supervision/actor.ts"
+import type { Actor, Context, ActorExit } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -13,11 +13,11 @@ const url = new URL("./threads/worker.ts", import.meta.url).href
 interface Seen {
   readonly started: ActorRef<WorkerMessage>[]
   readonly texts: string[]
-  readonly exits: Exit[]
+  readonly exits: ActorExit[]
 }
 type ParentMessage =
   | { readonly started: ActorRef<WorkerMessage> }
-  | { readonly exit: Exit }
+  | { readonly exit: ActorExit }
   | { readonly run: (context: Context<ParentMessage>) => void }
   | string
 

@@ -21,7 +21,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Returns the message to show for an error of `request`. */
+/** Returns the message to show for an error of `requestDashboardApi`. */
 export const describeRequestError = (thrown: unknown): string =>
   thrown instanceof RequestError ? thrown.message : "The response could not be read."
 
@@ -29,7 +29,7 @@ export const describeRequestError = (thrown: unknown): string =>
  * Calls the dashboard's API. Returns undefined for 204 No Content.
  * @throws {RequestError} if the request fails.
  */
-export async function request<T>(path: string, body?: string): Promise<T | undefined> {
+export async function requestDashboardApi<T>(path: string, body?: string): Promise<T | undefined> {
   let response: Response
   try {
     response = await fetch(`/api/${path}`, {

@@ -1,15 +1,15 @@
 import { html } from "htm/preact"
 import { useEffect } from "preact/hooks"
-import type { ViewModel } from "../../model/view-model.ts"
-import { ServiceDetailsPanel, useExplanation } from "./details.ts"
-import { useCluster } from "./follow.ts"
+import type { ClusterViewModel } from "../../model/view-model.ts"
+import { ServiceDetailsPanel, useServiceExplanation } from "./details.ts"
+import { useLiveDashboardState } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
-import { MapView } from "./map.ts"
-import { toHref, useRoute } from "./route.ts"
-import { PlanView } from "./plan.ts"
+import { ClusterMapView } from "./map.ts"
+import { toHref, useDashboardLocation } from "./route.ts"
+import { ManifestPreviewView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
-import { SessionsView } from "./sessions.ts"
+import { BgpSessionsView } from "./sessions.ts"
 import { TimelineView } from "./timeline.ts"
 import { HealthSummary, ProblemList } from "./health.ts"
 
@@ -24,12 +24,12 @@ const views = [
 
 /** The root component: header, navigation, the selected view, and the details of a Service. */
 export function App() {
-  const { model, changes, lost, report } = useCluster()
-  const place = useRoute()
+  const { model, changes, lost, report } = useLiveDashboardState()
+  const place = useDashboardLocation()
   const { service } = place
   const view = views.find(({ id }) => id === place.view)?.id ?? "map"
   const serviceModel = model?.services.find(({ key }) => key === service)
-  const explanation = useExplanation(serviceModel)
+  const explanation = useServiceExplanation(serviceModel)
   useKeys(view)
   useEffect(() => {
     document.title = `${model === undefined ? "" : `${model.cluster}: `}${view} · Troupe`
@@ -40,7 +40,7 @@ export function App() {
     switch (view) {
       case "map":
         return html`
-          <${MapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
+          <${ClusterMapView} ...${{ model, report, view }} selected=${service} order=${explanation?.order} />
           <${RecentEvents} changes=${changes} />
         `
       case "services":
@@ -48,11 +48,11 @@ export function App() {
       case "pools":
         return html`<${PoolsView} model=${model} />`
       case "sessions":
-        return html`<${SessionsView} model=${model} />`
+        return html`<${BgpSessionsView} model=${model} />`
       case "timeline":
         return html`<${TimelineView} model=${model} selected=${service} />`
       case "plan":
-        return html`<${PlanView} model=${model} />`
+        return html`<${ManifestPreviewView} model=${model} />`
     }
   }
 
@@ -80,7 +80,7 @@ export function App() {
   `
 }
 
-function formatViewCount(view: string, { services, pools, sessions }: ViewModel): string {
+function formatViewCount(view: string, { services, pools, sessions }: ClusterViewModel): string {
   if (view === "services") return services.length.toLocaleString("en")
   if (view === "pools") return String(pools.length)
   if (view === "sessions") return sessions.length.toLocaleString("en")

@@ -1,4 +1,4 @@
-import type { TimelineEvent, ViewModel, ServiceModel } from "../../model/view-model.ts"
+import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
 /** An event that the dashboard detects by comparing two consecutive versions of the view model. */
 export interface TimelineChange extends TimelineEvent {
@@ -20,7 +20,7 @@ const maxDetails = 50
  * Adds new changes to the known ones. Both lists are newest first. Related changes, such as those of one fail-over, are
  * merged.
  */
-export function mergeChanges(
+export function mergeTimelineChanges(
   known: readonly TimelineChange[],
   added: readonly TimelineChange[],
 ): readonly TimelineChange[] {
@@ -41,7 +41,7 @@ export function mergeChanges(
 }
 
 /** Describes the differences between two view models, newest first. */
-export function diffViewModels(before: ViewModel, after: ViewModel): readonly TimelineChange[] {
+export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly TimelineChange[] {
   const { atMs } = after
   const changes: TimelineChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
@@ -60,8 +60,8 @@ export function diffViewModels(before: ViewModel, after: ViewModel): readonly Ti
 }
 
 function* diffService(
-  old: ServiceModel | undefined,
-  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceModel,
+  old: ServiceViewModel | undefined,
+  { key, addresses, layer2, takeoverReason: reason, problem }: ServiceViewModel,
 ): Iterable<ChangeText> {
   const previous = old?.addresses ?? []
   const assigned = addresses.filter((ip) => !previous.includes(ip))
@@ -90,7 +90,7 @@ function* diffService(
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }
 
-function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
+function* diffNodes(before: ClusterViewModel, after: ClusterViewModel): Iterable<ChangeText> {
   const speakers = new Map(before.nodes.map(({ name, speaker }) => [name, speaker]))
   for (const { name, speaker } of after.nodes) {
     const old = speakers.get(name)
@@ -101,7 +101,7 @@ function* diffNodes(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
   }
 }
 
-function* diffSessions(before: ViewModel, after: ViewModel): Iterable<ChangeText> {
+function* diffSessions(before: ClusterViewModel, after: ClusterViewModel): Iterable<ChangeText> {
   const sessions = new Map(before.sessions.map(({ node, router, up }) => [`${node} ${router}`, up]))
   for (const { node, router, up, lastError: reason } of after.sessions) {
     if (sessions.get(`${node} ${router}`) === up) continue

@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { ServiceModel } from "../../model/view-model.ts"
-import { formatShortName } from "./format.ts"
+import type { ServiceViewModel } from "../../model/view-model.ts"
+import { formatShortServiceName } from "./format.ts"
 import { toHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
-export interface ServiceFocus {
+export interface ClusterMapSelection {
   /** The current dashboard view. Links to a Service open the Service's details within this view. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
@@ -17,8 +17,8 @@ export interface ServiceFocus {
 }
 
 interface AddressesProps {
-  readonly services: readonly ServiceModel[]
-  readonly focus: ServiceFocus
+  readonly services: readonly ServiceViewModel[]
+  readonly focus: ClusterMapSelection
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node or router whose addresses are shown. */
   readonly owner: string
@@ -51,7 +51,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
             data-ip=${ip}
             title=${problem ?? key}
           >
-            <b class="mono">${ip}</b><span>${formatShortName(key)}</span>
+            <b class="mono">${ip}</b><span>${formatShortServiceName(key)}</span>
           </a>
         `,
       )}

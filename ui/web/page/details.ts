@@ -1,12 +1,12 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceExplanation } from "../../../admin/planning/explain.ts"
-import type { Advice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
-import type { Timeline, ServiceModel } from "../../model/view-model.ts"
+import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../../diagnosis/diagnosis.ts"
+import type { EventTimeline, ServiceViewModel } from "../../model/view-model.ts"
 
-import { useRequest } from "./use-request.ts"
+import { useApiRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
-import { EventItem } from "./events.ts"
+import { TimelineEventItem } from "./events.ts"
 
 type Explained = ServiceExplanation & {
   /** The nodes that can announce the Service by layer 2, in fail-over order. The announcing node comes first. */
@@ -14,9 +14,9 @@ type Explained = ServiceExplanation & {
 }
 
 /** Fetches the explanation of why a Service has its addresses and announcing nodes. Fetches it again when the Service changes. */
-export function useExplanation(serviceModel: ServiceModel | undefined): Explained | undefined {
+export function useServiceExplanation(serviceModel: ServiceViewModel | undefined): Explained | undefined {
   const path = serviceModel && `explanation?service=${encodeURIComponent(serviceModel.key)}`
-  const { answer: explained } = useRequest<ServiceExplanation | null>(path, { state: JSON.stringify(serviceModel) })
+  const { answer: explained } = useApiRequest<ServiceExplanation | null>(path, { state: JSON.stringify(serviceModel) })
   if (serviceModel === undefined || !explained) return undefined
   const others = explained.announcements.order.filter((node) => !serviceModel.layer2.includes(node))
   return { ...explained, order: [...serviceModel.layer2, ...others] }
@@ -25,7 +25,7 @@ export function useExplanation(serviceModel: ServiceModel | undefined): Explaine
 interface DetailsProps {
   readonly service: string
   /** The Service to show. Absent if it does not exist. */
-  readonly serviceModel?: ServiceModel
+  readonly serviceModel?: ServiceViewModel
   readonly view: string
   readonly explanation?: Explained
 }
@@ -45,7 +45,7 @@ export function ServiceDetailsPanel({ service, serviceModel, view, explanation }
   `
 }
 
-function Facts({ serviceModel, next }: { readonly serviceModel: ServiceModel; readonly next?: readonly string[] }) {
+function Facts({ serviceModel, next }: { readonly serviceModel: ServiceViewModel; readonly next?: readonly string[] }) {
   const { addresses, pool, layer2, bgp, problem } = serviceModel
   return html`
     <p class="addresses mono">${addresses.length === 0 ? "no address" : addresses.map((ip) => html`<span>${ip}</span>`)}</p>
@@ -100,13 +100,15 @@ function ExplanationPanel({ explanation }: { readonly explanation: Explained }) 
 
 /** Lists the latest events of a Service. */
 function ServiceEvents({ service }: { readonly service: string }) {
-  const { answer: past } = useRequest<Timeline>(`past?subject=${encodeURIComponent(service)}`, { everyMs: 2_000 })
+  const { answer: past } = useApiRequest<EventTimeline>(`past?subject=${encodeURIComponent(service)}`, {
+    everyMs: 2_000,
+  })
   if (past === undefined || past.events.length === 0) return null
   return html`
     <section class="events">
       <h3>Events</h3>
       <ol>
-        ${past.events.slice(0, 10).map((event) => html`<${EventItem} event=${event} />`)}
+        ${past.events.slice(0, 10).map((event) => html`<${TimelineEventItem} event=${event} />`)}
       </ol>
     </section>
   `
@@ -120,7 +122,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   const [from, setFrom] = useState("")
   const [client, setClient] = useState("")
   const query = new URLSearchParams({ service, from: client, attempt: String(attempt) })
-  const { answer: found, failure } = useRequest<Diagnosis | null>(`diagnosis?${query}`)
+  const { answer: found, failure } = useApiRequest<Diagnosis | null>(`diagnosis?${query}`)
   const isBusy = found === undefined && failure === undefined
   const submit = (event: Event) => {
     event.preventDefault()
@@ -146,7 +148,7 @@ function DiagnosisPanel({ service }: { readonly service: string }) {
   `
 }
 
-const renderAdvice = (title: string, items: readonly Advice[]) => html`
+const renderAdvice = (title: string, items: readonly DiagnosisAdvice[]) => html`
   ${items.length > 0 && html`<h4>${title}</h4>`}
   ${items.map(
     ({ text, run }) =>

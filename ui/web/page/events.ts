@@ -15,7 +15,7 @@ interface EventItemProps {
 }
 
 /** Shows one timeline event. If it combines several history entries, the user can expand it to list them. */
-export function EventItem({
+export function TimelineEventItem({
   event: { atMs, severity, text, reason, details, service },
   view,
   onSelect,
@@ -41,7 +41,7 @@ export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineE
     <h3>Events</h3>
     ${changes.length === 0 && html`<p class="muted">No events since this page was opened. The <a href="#/timeline">timeline</a> has earlier ones.</p>`}
     <ol aria-live="polite">
-      ${changes.slice(0, maxShown).map((event) => html`<${EventItem} event=${event} view="map" />`)}
+      ${changes.slice(0, maxShown).map((event) => html`<${TimelineEventItem} event=${event} view="map" />`)}
     </ol>
   </section>
 `

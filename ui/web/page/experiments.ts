@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { InjectableFault } from "../../model/view-model.ts"
-import { request, type RequestError } from "./api.ts"
+import { requestDashboardApi, type RequestError } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", restore: "Start speaker" },
@@ -16,12 +16,17 @@ interface ExperimentsProps {
 }
 
 /** Shows the buttons that inject and repair faults in a lab. */
-export function ExperimentButtons({ experiments, report }: ExperimentsProps) {
+export function FaultInjectionButtons({ experiments, report }: ExperimentsProps) {
   const [isBusy, setBusy] = useState(false)
   const change = async (experiment: InjectableFault) => {
     setBusy(true)
     const wanted = JSON.stringify({ ...experiment, isBroken: !experiment.isBroken })
-    report(await request<string>("experiment", wanted).then(String, (thrown) => (thrown as RequestError).message))
+    report(
+      await requestDashboardApi<string>("experiment", wanted).then(
+        String,
+        (thrown) => (thrown as RequestError).message,
+      ),
+    )
     setBusy(false)
   }
   return html`

@@ -1,17 +1,17 @@
 import { useEffect, useState } from "preact/hooks"
-import type { ViewModel, ViewModelUpdate } from "../../model/view-model.ts"
-import { request, RequestError, describeRequestError } from "./api.ts"
-import { type TimelineChange, diffViewModels, mergeChanges } from "./changes.ts"
+import type { ClusterViewModel, ViewModelUpdate } from "../../model/view-model.ts"
+import { requestDashboardApi, RequestError, describeRequestError } from "./api.ts"
+import { type TimelineChange, diffViewModels, mergeTimelineChanges } from "./changes.ts"
 
-export interface PageState {
-  readonly model?: ViewModel
+export interface DashboardState {
+  readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
   readonly changes: readonly TimelineChange[]
   /** The connection error, while disconnected. */
   readonly lost?: string
 }
 
-export interface LiveCluster extends PageState {
+export interface LiveDashboardState extends DashboardState {
   /** Adds a message to the dashboard's list of recent events. */
   readonly report: (text: string) => void
 }
@@ -19,8 +19,8 @@ export interface LiveCluster extends PageState {
 const retryMs = 1_000
 
 /** Keeps the view model up to date by long polling. */
-export function useCluster(): LiveCluster {
-  const [followed, setFollowed] = useState<PageState>({ changes: [] })
+export function useLiveDashboardState(): LiveDashboardState {
+  const [followed, setFollowed] = useState<DashboardState>({ changes: [] })
   useEffect(() => {
     void run(setFollowed)
   }, [])
@@ -32,17 +32,17 @@ export function useCluster(): LiveCluster {
   return { ...followed, report }
 }
 
-async function run(set: (change: (before: PageState) => PageState) => void): Promise<void> {
+async function run(set: (change: (before: DashboardState) => DashboardState) => void): Promise<void> {
   let known = ""
   for (;;) {
     try {
-      const update = await request<ViewModelUpdate>(`model?known=${known}`)
+      const update = await requestDashboardApi<ViewModelUpdate>(`model?known=${known}`)
       if (update !== undefined) known = update.version
       set(({ model: before, changes }) => {
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
         const added = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: mergeChanges(changes, added) }
+        return { model, changes: mergeTimelineChanges(changes, added) }
       })
     } catch (thrown) {
       set((before) => ({ ...before, lost: describeRequestError(thrown) }))
@@ -55,8 +55,11 @@ async function run(set: (change: (before: PageState) => PageState) => void): Pro
 }
 
 /** Returns the view model with an update applied. The objects of unchanged parts are reused. */
-function applyUpdate(before: ViewModel | undefined, { isFull, model, services, removed }: ViewModelUpdate): ViewModel {
-  if (isFull || before === undefined) return { ...(model as ViewModel), services }
+function applyUpdate(
+  before: ClusterViewModel | undefined,
+  { isFull, model, services, removed }: ViewModelUpdate,
+): ClusterViewModel {
+  if (isFull || before === undefined) return { ...(model as ClusterViewModel), services }
   if (services.length + removed.length === 0) return { ...before, ...model }
   const changed = new Map(services.map((service) => [service.key, service]))
   const left = new Set(removed)

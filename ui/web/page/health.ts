@@ -1,24 +1,24 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { Health, HealthItem } from "../../model/view-model.ts"
+import type { ClusterHealth, ClusterHealthSummaryItem } from "../../model/view-model.ts"
 import { toHref } from "./route.ts"
 import { problemSearchTerm as onlyProblems } from "./services.ts"
 
 const maxCollapsed = 5
 
-function toItemHref({ view, service, severity }: HealthItem): string {
+function toItemHref({ view, service, severity }: ClusterHealthSummaryItem): string {
   if (service !== undefined) return toHref({ view: "map", service })
   return toHref(view === "services" && severity === "bad" ? { view, search: onlyProblems } : { view })
 }
 
 /** Shows the cluster's overall health and key figures in the dashboard's header. */
-export const HealthSummary = ({ health }: { readonly health: Health }) => html`
+export const HealthSummary = ({ health }: { readonly health: ClusterHealth }) => html`
   <a class=${`headline ${health.severity}`} href="#/map">${health.headline}</a>
   <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}</span>
 `
 
 /** Lists failed and incomplete checks, each with a link to its details. */
-export function ProblemList({ problems }: Pick<Health, "problems">) {
+export function ProblemList({ problems }: Pick<ClusterHealth, "problems">) {
   const [isExpanded, setExpanded] = useState(false)
   if (problems.length === 0) return null
   return html`

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { ViewModel, NodeModel } from "../../model/view-model.ts"
-import type { ServiceFocus } from "./chip.ts"
-import { ExperimentButtons } from "./experiments.ts"
-import { ConnectionLines } from "./lines.ts"
-import { useMoveAnimation } from "./moves.ts"
+import type { ClusterViewModel, NodeViewModel } from "../../model/view-model.ts"
+import type { ClusterMapSelection } from "./chip.ts"
+import { FaultInjectionButtons } from "./experiments.ts"
+import { BgpSessionLines } from "./lines.ts"
+import { useAddressMoveAnimation } from "./moves.ts"
 import { NodeCard, NodeTile } from "./node.ts"
 import { RouterCard } from "./router.ts"
 
-interface MapProps extends Omit<ServiceFocus, "isCompact"> {
-  readonly model: ViewModel
+interface MapProps extends Omit<ClusterMapSelection, "isCompact"> {
+  readonly model: ClusterViewModel
   /** The nodes that can announce the selected Service by layer 2, in fail-over order. The announcing node comes first. */
   readonly order?: readonly string[]
   /** Receives the result of injecting or repairing a fault. If absent, the fault injection buttons are hidden. */
@@ -24,18 +24,23 @@ const maxCards = 36
 const maxDetailed = { nodes: 4, services: 12 }
 
 /** Shows routers, nodes, their addresses, and the BGP sessions between them. */
-export function MapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
+export function ClusterMapView({ model, order = [], report, view, selected, highlighted }: MapProps) {
   const { nodes, services, routers, sessions, experiments = [] } = model
   const isCompact = nodes.length > maxDetailed.nodes || services.length > maxDetailed.services
-  const focus: ServiceFocus = { view, isCompact, ...(selected && { selected }), ...(highlighted && { highlighted }) }
+  const focus: ClusterMapSelection = {
+    view,
+    isCompact,
+    ...(selected && { selected }),
+    ...(highlighted && { highlighted }),
+  }
   const held = Map.groupBy(
     services.flatMap((service) => service.layer2.map((node) => ({ node, service }))),
     ({ node }) => node,
   )
   const areMany = nodes.length > maxCards
   const segments = [...Map.groupBy(nodes, ({ segment }) => segment)]
-  const root = useMoveAnimation(services)
-  const renderNode = (node: NodeModel) => {
+  const root = useAddressMoveAnimation(services)
+  const renderNode = (node: NodeViewModel) => {
     const { name } = node
     const own = (held.get(name) ?? []).map(({ service }) => service)
     const props = { node, own, sessions: sessions.filter((item) => item.node === name), rank: order.indexOf(name) }
@@ -43,7 +48,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
     const breakable = report === undefined ? [] : experiments.filter((item) => item.node === name)
     return html`
       <${NodeCard} key=${name} ...${props} focus=${focus}>
-        ${breakable.length > 0 && html`<${ExperimentButtons} experiments=${breakable} report=${report} />`}
+        ${breakable.length > 0 && html`<${FaultInjectionButtons} experiments=${breakable} report=${report} />`}
       <//>
     `
   }
@@ -58,7 +63,7 @@ export function MapView({ model, order = [], report, view, selected, highlighted
           )}
         </section>`
       }
-      ${!isCompact && html`<${ConnectionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
+      ${!isCompact && html`<${BgpSessionLines} sessions=${sessions} selected=${services.find(({ key }) => key === selected)} />`}
       ${isCompact && html`<p class="caption">Nodes</p>`}
       <div class="segments">
         ${segments.map(

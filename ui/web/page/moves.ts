@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from "preact/hooks"
-import type { ServiceModel } from "../../model/view-model.ts"
+import type { ServiceViewModel } from "../../model/view-model.ts"
 
 interface Position {
   readonly x: number
@@ -10,7 +10,7 @@ interface Position {
 const moveMs = 450
 
 /** Animates addresses that move to another node. Returns the ref for the map's root element. */
-export function useMoveAnimation(services: readonly ServiceModel[]) {
+export function useAddressMoveAnimation(services: readonly ServiceViewModel[]) {
   const root = useRef<HTMLElement>(null)
   const before = useRef(new Map<string, Position>())
   useLayoutEffect(() => {

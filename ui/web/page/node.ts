@@ -1,20 +1,20 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
-import type { NodeModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
-import { AddressChips, type ServiceFocus } from "./chip.ts"
+import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
+import { AddressChips, type ClusterMapSelection } from "./chip.ts"
 import { toHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
-  readonly node: NodeModel
+  readonly node: NodeViewModel
   /** The Services that the node announces by layer 2. */
-  readonly own: readonly ServiceModel[]
-  readonly sessions: readonly SessionModel[]
+  readonly own: readonly ServiceViewModel[]
+  readonly sessions: readonly BgpSessionViewModel[]
   /** The node's position in the selected Service's fail-over order, starting at 0. It is -1 if the node is not in that order. */
   readonly rank: number
 }
 
-function describeNodeState({ speaker, problem }: NodeModel): { readonly severity: string; readonly text?: string } {
+function describeNodeState({ speaker, problem }: NodeViewModel): { readonly severity: string; readonly text?: string } {
   if (speaker === "not-known") return { severity: "plain" }
   if (speaker === "none") return { severity: "idle", text: "No speaker" }
   if (speaker === "silent") return { severity: "bad", text: "Unreachable" }
@@ -23,7 +23,7 @@ function describeNodeState({ speaker, problem }: NodeModel): { readonly severity
 }
 
 interface CardProps extends NodeProps {
-  readonly focus: ServiceFocus
+  readonly focus: ClusterMapSelection
   readonly children?: ComponentChildren
 }
 

@@ -1,16 +1,16 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { FileError } from "../../../admin/manifests/parse.ts"
-import type { Plan, ServiceChange } from "../../../admin/planning/plan.ts"
-import type { ViewModel } from "../../model/view-model.ts"
-import { request, describeRequestError } from "./api.ts"
-import { MapView } from "./map.ts"
+import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
+import type { ManifestChangePlan, PlannedServiceChange } from "../../../admin/planning/plan.ts"
+import type { ClusterViewModel } from "../../model/view-model.ts"
+import { requestDashboardApi, describeRequestError } from "./api.ts"
+import { ClusterMapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
-type Answer = Plan | { readonly errors: readonly FileError[] }
+type Answer = ManifestChangePlan | { readonly errors: readonly ManifestFileError[] }
 
 /** Previews the effect of applying manifests. */
-export function PlanView({ model }: { readonly model: ViewModel }) {
+export function ManifestPreviewView({ model }: { readonly model: ClusterViewModel }) {
   const [text, setText] = useState("")
   const [answer, setAnswer] = useState<Answer | string | undefined>(undefined)
   const [isDragOver, setDragOver] = useState(false)
@@ -19,7 +19,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
     setAnswer(undefined)
     if (manifests.trim() === "") return
     try {
-      setAnswer(await request<Answer>("plan", manifests))
+      setAnswer(await requestDashboardApi<Answer>("plan", manifests))
     } catch (thrown) {
       setAnswer(describeRequestError(thrown))
     }
@@ -65,7 +65,7 @@ export function PlanView({ model }: { readonly model: ViewModel }) {
       answer.services.length > 0 &&
       html`
         <h3>The map after it is applied</h3>
-        <${MapView}
+        <${ClusterMapView}
           model=${applyPlan(model, answer)}
           highlighted=${new Set(answer.services.map(({ service }) => service))}
           view="plan"
@@ -102,7 +102,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
 }
 
 /** Returns the view model as it would be after the previewed manifests are applied. */
-function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
+function applyPlan(model: ClusterViewModel, { services: changes }: ManifestChangePlan): ClusterViewModel {
   const services = new Map(model.services.map((item) => [item.key, item]))
   for (const { service: key, addresses, pool, announcements } of changes) {
     const { layer2, bgp } = announcements
@@ -126,7 +126,11 @@ function applyPlan(model: ViewModel, { services: changes }: Plan): ViewModel {
   return { ...model, services: [...services.values()] }
 }
 
-function Changed({ change: { service, addresses, pool, announcements, notes } }: { readonly change: ServiceChange }) {
+function Changed({
+  change: { service, addresses, pool, announcements, notes },
+}: {
+  readonly change: PlannedServiceChange
+}) {
   const { before, after, reasons } = addresses
   const { layer2, bgp } = announcements
   const isMoved = before.join() !== after.join()

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { ViewModel, PoolModel, RangeModel } from "../../model/view-model.ts"
+import type { ClusterViewModel, PoolViewModel, AddressRangeViewModel } from "../../model/view-model.ts"
 
-import { useRequest } from "./use-request.ts"
+import { useApiRequest } from "./use-request.ts"
 import { toHref } from "./route.ts"
-import { formatTimeSpan, formatShortName } from "./format.ts"
+import { formatTimeSpan, formatShortServiceName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
-export function PoolsView({ model }: { readonly model: ViewModel }) {
+export function PoolsView({ model }: { readonly model: ClusterViewModel }) {
   const { pools, services } = model
-  const { answer: full } = useRequest<Readonly<Record<string, number>>>("full-in-ms")
+  const { answer: full } = useApiRequest<Readonly<Record<string, number>>>("full-in-ms")
   const owners = new Map<string, readonly string[]>()
   for (const { key, addresses } of services)
     for (const ip of addresses) owners.set(ip, [...(owners.get(ip) ?? []), key])
@@ -19,7 +19,7 @@ export function PoolsView({ model }: { readonly model: ViewModel }) {
 type Owners = ReadonlyMap<string, readonly string[]>
 
 interface PoolProps {
-  readonly pool: PoolModel
+  readonly pool: PoolViewModel
   readonly owners: Owners
   /** The estimated time until the pool is full. Absent if there is no forecast. */
   readonly fullInMs?: number
@@ -45,7 +45,7 @@ const maxCells = 256
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */
-function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { readonly pool: string }) {
+function Usage({ pool, family, size, assigned }: PoolViewModel["usage"][number] & { readonly pool: string }) {
   const share = size === 0 ? 1 : Math.min(1, assigned / size)
   const severity = share === 1 ? "bad" : share >= 0.8 ? "warn" : "good"
   return html`
@@ -59,7 +59,7 @@ function Usage({ pool, family, size, assigned }: PoolModel["usage"][number] & { 
   `
 }
 
-function Range({ range, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
+function Range({ range, owners }: { readonly range: AddressRangeViewModel; readonly owners: Owners }) {
   const { text, length, size, taken } = range
   return html`
     <details class="range" open=${owners.size <= maxOpenAddresses}>
@@ -76,7 +76,13 @@ function Range({ range, owners }: { readonly range: RangeModel; readonly owners:
 export const formatPoolSize = (size: number): string =>
   size < 1e9 ? size.toLocaleString("en") : size.toExponential(0).replace("e+", "·10^").replace(/^1·/, "")
 
-function Cells({ range: { first, length, taken }, owners }: { readonly range: RangeModel; readonly owners: Owners }) {
+function Cells({
+  range: { first, length, taken },
+  owners,
+}: {
+  readonly range: AddressRangeViewModel
+  readonly owners: Owners
+}) {
   const byOffset = new Map(taken.map(({ offset, ip }) => [offset, ip]))
   const isWhole = length <= maxLength
   const cells = isWhole
@@ -88,7 +94,7 @@ function Cells({ range: { first, length, taken }, owners }: { readonly range: Ra
         if (ip === undefined) return html`<span class="mono">${formatLastGroup(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
         return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
-          <b class="mono">${ip}</b>${keys.map(formatShortName).join(", ")}
+          <b class="mono">${ip}</b>${keys.map(formatShortServiceName).join(", ")}
         </a>`
       })}
       ${taken.length > maxCells && html`<span>${(taken.length - maxCells).toLocaleString("en")} more</span>`}

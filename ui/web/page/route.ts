@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks"
 
 /** The parsed URL fragment, such as `#/services/default/web` or `#/services?node-1`. */
-export interface Route {
+export interface DashboardLocation {
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
   readonly service?: string
@@ -9,11 +9,11 @@ export interface Route {
 }
 
 /** Returns the URL fragment of a route. */
-export function toHref({ view, service, search }: Route): string {
+export function toHref({ view, service, search }: DashboardLocation): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 
-function read(): Route {
+function read(): DashboardLocation {
   const [path = "", search] = location.hash.replace(/^#\//, "").split("?")
   const [view = "", ...rest] = path.split("/")
   return {
@@ -24,7 +24,7 @@ function read(): Route {
 }
 
 /** Returns the parsed URL fragment, and renders the component again when the fragment changes. */
-export function useRoute(): Route {
+export function useDashboardLocation(): DashboardLocation {
   const [place, setPlace] = useState(read)
   useEffect(() => {
     const onHashChange = () => setPlace(read())

@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
-import type { RouterModel, ServiceModel, SessionModel } from "../../model/view-model.ts"
-import { AddressChips, type ServiceFocus } from "./chip.ts"
+import type { BgpRouterViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
+import { AddressChips, type ClusterMapSelection } from "./chip.ts"
 import { formatCount } from "./format.ts"
 
 interface RouterProps {
-  readonly router: RouterModel
+  readonly router: BgpRouterViewModel
   /** The sessions of all routers. */
-  readonly sessions: readonly SessionModel[]
-  readonly services: readonly ServiceModel[]
-  readonly focus: ServiceFocus
+  readonly sessions: readonly BgpSessionViewModel[]
+  readonly services: readonly ServiceViewModel[]
+  readonly focus: ClusterMapSelection
 }
 
 /** A router with the addresses that nodes announce to it. */

@@ -1,11 +1,11 @@
 import { html } from "htm/preact"
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
-import type { ViewModel, ServiceModel } from "../../model/view-model.ts"
+import type { ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 import { toHref } from "./route.ts"
 import { formatCount, formatTimeSpan } from "./format.ts"
 
 interface ServicesProps {
-  readonly model: ViewModel
+  readonly model: ClusterViewModel
   readonly selected?: string
   readonly search?: string
 }
@@ -43,7 +43,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
 }
 
 function matches(
-  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceModel,
+  { key, addresses, pool, layer2, bgp, routers = [], ports = [], problem }: ServiceViewModel,
   wanted: string,
 ): boolean {
   if (wanted === "") return true
@@ -57,7 +57,7 @@ function matches(
 const getRowHeight = () => (matchMedia("(max-width: 700px)").matches ? 76 : 40)
 
 interface RowsProps {
-  readonly services: readonly ServiceModel[]
+  readonly services: readonly ServiceViewModel[]
   readonly selected?: string
   readonly search: string
   readonly onKeyDown: (event: KeyboardEvent) => void
@@ -110,7 +110,7 @@ function Rows({ services, selected, search, onKeyDown }: RowsProps) {
 }
 
 interface RowProps {
-  readonly service: ServiceModel
+  readonly service: ServiceViewModel
   readonly isSelected: boolean
   readonly search: string
 }
@@ -143,7 +143,7 @@ function Row({
 }
 
 /** Returns a handler that moves the selection with the arrow keys. */
-export function handleArrowKeys(services: readonly ServiceModel[], selected: string | undefined, search: string) {
+export function handleArrowKeys(services: readonly ServiceViewModel[], selected: string | undefined, search: string) {
   return (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step === undefined) return

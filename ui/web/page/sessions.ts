@@ -1,19 +1,19 @@
 import { html } from "htm/preact"
 import { useEffect, useState } from "preact/hooks"
-import type { ViewModel, SessionModel, SessionHistory } from "../../model/view-model.ts"
+import type { ClusterViewModel, BgpSessionViewModel, BgpSessionHistory } from "../../model/view-model.ts"
 
-import { useRequest } from "./use-request.ts"
+import { useApiRequest } from "./use-request.ts"
 import { formatTimeSpan } from "./format.ts"
 
 const shownMs = 86_400_000
 
 /** Lists BGP and BFD sessions by router. Sessions that are down come first. */
-export function SessionsView({ model: { sessions, routers } }: { readonly model: ViewModel }) {
+export function BgpSessionsView({ model: { sessions, routers } }: { readonly model: ClusterViewModel }) {
   const nowMs = useNow()
-  const { answer: histories } = useRequest<readonly SessionHistory[]>("sessions-past", { everyMs: 5_000 })
+  const { answer: histories } = useApiRequest<readonly BgpSessionHistory[]>("sessions-past", { everyMs: 5_000 })
   if (routers.length === 0) return html`<p class="empty">No BGP peers to show.</p>`
   const countDown = (name: string) => sessions.filter(({ router, up }) => router === name && !up).length
-  const findHistory = ({ node, router }: SessionModel) =>
+  const findHistory = ({ node, router }: BgpSessionViewModel) =>
     histories?.find((history) => history.node === node && history.router === router)
   return html`
     <div class="sessions">
@@ -44,8 +44,8 @@ export function SessionsView({ model: { sessions, routers } }: { readonly model:
 }
 
 interface SessionProps {
-  readonly session: SessionModel
-  readonly past?: SessionHistory
+  readonly session: BgpSessionViewModel
+  readonly past?: BgpSessionHistory
   readonly nowMs: number
 }
 
@@ -70,7 +70,7 @@ function Session({ session, past, nowMs }: SessionProps) {
 }
 
 interface FlapsProps {
-  readonly past: SessionHistory
+  readonly past: BgpSessionHistory
   readonly nowMs: number
   readonly isUp: boolean
 }
@@ -94,9 +94,9 @@ function Flaps({ past: { changes }, nowMs, isUp }: FlapsProps) {
 }
 
 /** Shows the session details that the speaker reports. */
-function SessionDetails({ node, router }: Pick<SessionModel, "node" | "router">) {
+function SessionDetails({ node, router }: Pick<BgpSessionViewModel, "node" | "router">) {
   const query = new URLSearchParams({ node, router })
-  const { answer, failure } = useRequest<string>(`session?${query}`)
+  const { answer, failure } = useApiRequest<string>(`session?${query}`)
   return html`
     <tr>
       <td colspan="6"><pre>${answer ?? failure ?? "Loading …"}</pre></td>

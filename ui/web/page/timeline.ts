@@ -1,14 +1,14 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
-import type { TimelineEvent, Timeline, ViewModel } from "../../model/view-model.ts"
+import type { TimelineEvent, EventTimeline, ClusterViewModel } from "../../model/view-model.ts"
 
-import { useRequest } from "./use-request.ts"
-import { MapView } from "./map.ts"
+import { useApiRequest } from "./use-request.ts"
+import { ClusterMapView } from "./map.ts"
 import { formatTimeOfDay, formatDate, formatTimeSpan } from "./format.ts"
-import { EventItem } from "./events.ts"
+import { TimelineEventItem } from "./events.ts"
 
 interface TimelineProps {
-  readonly model: ViewModel
+  readonly model: ClusterViewModel
   readonly selected?: string
 }
 
@@ -25,11 +25,14 @@ export function TimelineView({ model, selected }: TimelineProps) {
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)
   const [atMs, setAtMs] = useState<number | undefined>(undefined)
   const steady = { isSteady: true }
-  const { answer: past, failure } = useRequest<Timeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
+  const { answer: past, failure } = useApiRequest<EventTimeline>(`past?subject=${encodeURIComponent(subject.trim())}`, {
     everyMs: 2_000,
     ...steady,
   })
-  const { answer: then } = useRequest<ViewModel>(atMs === undefined ? undefined : `model-at?ms=${atMs}`, steady)
+  const { answer: then } = useApiRequest<ClusterViewModel>(
+    atMs === undefined ? undefined : `model-at?ms=${atMs}`,
+    steady,
+  )
   const nowMs = Math.max(model.atMs, Date.now())
   return html`
     <form class="search" role="search" onSubmit=${(event: Event) => event.preventDefault()}>
@@ -50,7 +53,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
     <${Slider} events=${past?.events ?? []} ...${{ fromMs: nowMs - spanMs, nowMs, atMs, setAtMs }} />
     <div class="then">
       <section tabindex="0" aria-label="The map at that moment">
-        <${MapView} model=${then ?? model} selected=${selected} view="timeline" />
+        <${ClusterMapView} model=${then ?? model} selected=${selected} view="timeline" />
       </section>
       ${past && html`<${EventList} past=${past} atMs=${atMs} setAtMs=${setAtMs} />`}
     </div>
@@ -114,7 +117,7 @@ function Slider({ events, fromMs, nowMs, atMs, setAtMs }: SliderProps) {
 }
 
 interface EventListProps {
-  readonly past: Timeline
+  readonly past: EventTimeline
   readonly atMs?: number
   readonly setAtMs: (atMs: number) => void
 }
@@ -129,7 +132,7 @@ function EventList({ past: { events, count }, atMs, setAtMs }: EventListProps) {
           .slice(0, 200)
           .map(
             (event) =>
-              html`<${EventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
+              html`<${TimelineEventItem} event=${event} view="timeline" onSelect=${setAtMs} isDimmed=${event.atMs > (atMs ?? event.atMs)} />`,
           )}
       </ol>
       ${count > 200 && html`<p class="muted">The newest 200 of ${count.toLocaleString("en")}.</p>`}

@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks"
-import { request, describeRequestError } from "./api.ts"
+import { requestDashboardApi, describeRequestError } from "./api.ts"
 
 interface Options {
   /** The polling interval. If absent, the request is sent only once. */
@@ -20,7 +20,7 @@ interface RequestState<T> {
 const nothing = {}
 
 /** Fetches an API path. An undefined path sends no request. */
-export function useRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
+export function useApiRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
   const { everyMs, state, isSteady = false } = options
   const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
   useEffect(() => {
@@ -44,7 +44,7 @@ export function useRequest<T>(path: string | undefined, options: Options = {}): 
 
 async function fetchState<T>(path: string): Promise<RequestState<T>> {
   try {
-    const answer = await request<T>(path)
+    const answer = await requestDashboardApi<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
     return { failure: describeRequestError(thrown) }

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url"
 import { isMainThread, Worker } from "node:worker_threads"
-import { usePermittedCapabilities } from "../../../../io/capabilities.ts"
+import { enablePermittedCapabilities } from "../../../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
@@ -9,7 +9,7 @@ if (isMainThread) {
   const thread = new Worker(fileURLToPath(import.meta.url))
   thread.on("exit", (code) => process.exit(code))
 } else {
-  usePermittedCapabilities()
+  enablePermittedCapabilities()
   const loop = createPollLoop()
   const loopback = 1
   const opened = createPacketSocketApi(loop).open(

@@ -1,7 +1,7 @@
 import { frrActor } from "../../../../actors/frr/frr.ts"
 import type { BgpCommand } from "../../../../actors/session/messages.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { loadCluster } from "../../../../kubernetes/client/load.ts"
+import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
 import { findApiServerBinaries, startKubeApiServer } from "../../../../dev-cluster/programs/api-server.ts"
@@ -23,7 +23,7 @@ test("real frr-k8s advertises the routes, reports sessions and errors, and is cl
   t.teardown(stop)
   const frrK8s = await startFrrK8s(site, kubeconfig)
   t.teardown(frrK8s.stop)
-  const cluster = await loadCluster({ kubeconfig })
+  const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) return t.fail(cluster.error)
   const api = createClusterApi(cluster.value, { namespace, log: memoryLog() })
   const host = api.frrK8s({ namespace, nodeName })

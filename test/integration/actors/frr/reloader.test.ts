@@ -3,7 +3,7 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
-import { getReloaderFiles, readReloadStatus } from "../../../../daemon/frr/reloader-files.ts"
+import { getFrrReloaderPaths, readFrrReloadStatus } from "../../../../daemon/frr/reloader-files.ts"
 import { temporaryDirectory, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -14,7 +14,7 @@ const script = fileURLToPath(new URL("../../../../daemon/frr/frr-reloader.sh", i
 
 test("if the lines cannot be numbered, FRR keeps its configuration and the error is reported", async (t) => {
   const directory = temporaryDirectory()
-  const files = getReloaderFiles(directory)
+  const files = getFrrReloaderPaths(directory)
   const put = (name: string, text: string) =>
     writeFileSync(path.join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o700 })
   put("awk", "echo 'awk: no space left on device' >&2; exit 2")
@@ -25,7 +25,7 @@ test("if the lines cannot be numbered, FRR keeps its configuration and the error
   t.teardown(() => reloader.kill("SIGTERM"))
   await until(() => existsSync(files.lock), "the reloader is there")
   reloader.kill("SIGHUP")
-  const outcome = () => readReloadStatus(files.status)?.outcome ?? "unreadable"
+  const outcome = () => readFrrReloadStatus(files.status)?.outcome ?? "unreadable"
   await until(() => outcome() !== "unreadable", "an outcome")
   t.is(outcome(), "failure")
   t.regex(readFileSync(files.lastError, "utf8"), /no space left/)

@@ -1,5 +1,5 @@
 import anyTest from "ava"
-import { decideBgp } from "../../../../decisions/announcement/bgp.ts"
+import { decideBgpAnnouncement } from "../../../../decisions/announcement/bgp.ts"
 import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
@@ -34,7 +34,7 @@ function desired(link: Link, peerASN: number, annotations: Record<string, string
   const pool = result.value.pools.get("p")
   if (pool === undefined) throw new Error("no pool")
   const around = view({ nodes: new Map([["charlie", nodeFacts("charlie")]]), snapshot: result.value })
-  const { decision } = decideBgp(service(), [address], pool, endpoints("charlie"), around)
+  const { decision } = decideBgpAnnouncement(service(), [address], pool, endpoints("charlie"), around)
   if (decision.kind !== "announce") throw new Error(decision.reason)
   return selectDesiredPeers({ peers: result.value.peers, labels: {}, isDrained: false }, "charlie").map((peer) => ({
     ...peer,

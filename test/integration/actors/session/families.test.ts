@@ -1,5 +1,5 @@
 import anyTest from "ava"
-import type { DesiredPeer, RouteGroup, SessionSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
@@ -23,7 +23,7 @@ const routes: readonly RouteGroup[] = [
 const peer = (
   { theirs, theirs6 }: Link,
   over: "ipv4" | "ipv6",
-  settings: Partial<SessionSettings>,
+  settings: Partial<BgpPeerSettings>,
   desired = routes,
 ): DesiredPeer => ({
   name: "router",

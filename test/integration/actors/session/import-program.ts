@@ -1,13 +1,13 @@
 // Runs a speaker in its own network namespace. It reads desired peers or "shutdown" as JSON lines, and prints one
 // report per line.
 import { createInterface } from "node:readline"
-import { importRouteProtocolId } from "../../../../actors/session/kernel-plan.ts"
+import { kernelRouteProtocolId } from "../../../../actors/session/kernel-plan.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { createKernelRoutingApi } from "../../../../io/routing.ts"
 import { network } from "../../../support/session/network.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
-const speaker = startSpeaker({ parts: { network, routing: createKernelRoutingApi(importRouteProtocolId) } })
+const speaker = startSpeaker({ parts: { network, routing: createKernelRoutingApi(kernelRouteProtocolId) } })
 const print = (line: unknown): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
 let version = 0
 let logged = 0

@@ -2,8 +2,8 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
-import type { BgpReport, DesiredPeer, SessionReport } from "../../../../actors/session/messages.ts"
-import type { PeerImportSettings } from "../../../../config/snapshot.ts"
+import type { BgpReport, DesiredPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { PeerRouteImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { Bird, cleanUp, Frr, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -83,7 +83,7 @@ interface Speaker {
   want(...peers: DesiredPeer[]): void
   kill(path: string): void
   report(): BgpReport | undefined
-  session(peer: string): SessionReport | undefined
+  session(peer: string): BgpSessionReport | undefined
   readonly log: LogLine[]
   shutDown(): Promise<void>
   die(): Promise<void>
@@ -154,7 +154,12 @@ async function setUp(t: ExecutionContext, ...routers: readonly { start(): Promis
   t.teardown(() => Promise.all(routers.map((one) => one.stop())))
   await Promise.all(routers.map((one) => one.start()))
 }
-const peer = (title: string, link: Link, peerASN: number, settings: Partial<PeerImportSettings> = {}): DesiredPeer => ({
+const peer = (
+  title: string,
+  link: Link,
+  peerASN: number,
+  settings: Partial<PeerRouteImportSettings> = {},
+): DesiredPeer => ({
   name: title,
   session: {
     myASN: 64512,

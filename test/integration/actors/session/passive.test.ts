@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import net from "node:net"
-import type { DesiredPeer, ListenerReport, SessionSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredPeer, BgpListenerReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -16,7 +16,7 @@ const test = requires(birdRouter, gobgpRouter).serial
 const withFrr = requires(birdRouter, frrRouter).serial
 
 const routes = [{ localPref: 0, communities: [], prefixes: ["198.51.100.7/32"] }]
-const passive = (title: string, address: string, listenPort: number, settings: Partial<SessionSettings> = {}) =>
+const passive = (title: string, address: string, listenPort: number, settings: Partial<BgpPeerSettings> = {}) =>
   ({
     name: title,
     session: {
@@ -33,7 +33,7 @@ const passive = (title: string, address: string, listenPort: number, settings: P
     routes,
   }) satisfies DesiredPeer
 const start = (): Speaker => startSpeaker({ parts: { network } })
-const listeners = (speaker: Speaker): readonly ListenerReport[] => speaker.reports.at(-1)?.listeners ?? []
+const listeners = (speaker: Speaker): readonly BgpListenerReport[] => speaker.reports.at(-1)?.listeners ?? []
 
 /** Returns a port that is currently free. */
 async function freePort(): Promise<number> {
@@ -54,7 +54,7 @@ const password = "correct-horse"
 async function theyConnect(
   t: ExecutionContext,
   make: (link: Link, port: number) => Router,
-  settings: Partial<SessionSettings>,
+  settings: Partial<BgpPeerSettings>,
   six = false,
 ) {
   const link = addLink()

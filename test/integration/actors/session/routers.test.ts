@@ -1,7 +1,7 @@
 import anyTest from "ava"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import type { DesiredPeer, RouteGroup, SessionSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -19,7 +19,7 @@ const peer = (
   title: string,
   link: Link,
   routes: RouteGroup[],
-  settings: Partial<SessionSettings> = {},
+  settings: Partial<BgpPeerSettings> = {},
 ): DesiredPeer => ({
   name: title,
   session: { myASN: 64512, peerASN: 64513, address: link.theirs, port: 179, holdSeconds: 90, ...settings },

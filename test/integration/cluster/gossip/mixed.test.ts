@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import { createSocket } from "node:dgram"
 import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
-import { deriveMetallbKey, deriveMetallbKeys } from "../../../../protocols/memberlist/encryption.ts"
-import { encodeMessage } from "../../../../protocols/memberlist/message.ts"
+import { deriveLegacyGossipKey, deriveMetallbGossipKeys } from "../../../../protocols/memberlist/encryption.ts"
+import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
 import { hex } from "../../../support/memberlist/vectors.ts"
 import {
   buildMemberlist,
@@ -45,7 +45,7 @@ async function ours(name: string, encrypted: boolean, thread = false): Promise<T
   return startTroupe({ name, bindAddress: nextAddress(), bindPort: 0, profile, nodeMeta, ...security }, thread)
 }
 async function theirs(name: string, encrypted: boolean): Promise<Peer> {
-  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveMetallbKey(Buffer.from(secret)))] : [])]
+  const flags = ["-push-pull", "3s", ...(encrypted ? ["-key", hex(deriveLegacyGossipKey(Buffer.from(secret)))] : [])]
   return startMemberlist(real.binary, name, nextAddress(), flags)
 }
 
@@ -202,7 +202,12 @@ live(
     const { us, them, all } = await mixed(false)
     const [witness, victim] = us
     if (!witness || !victim) throw new Error("two Troupe nodes are needed")
-    const forEver = encodeMessage({ kind: "dead", node: victim.name, from: "forger", incarnation: 0xffff_ffff })
+    const forEver = encodeGossipUdpMessage({
+      kind: "dead",
+      node: victim.name,
+      from: "forger",
+      incarnation: 0xffff_ffff,
+    })
     const outsider = createSocket("udp4")
     for (const { port, address } of all) outsider.send(forEver, port, address)
     await until(
@@ -249,7 +254,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
     "-push-pull",
     "3s",
     "-key",
-    hex(deriveMetallbKey(Buffer.from(secret))),
+    hex(deriveLegacyGossipKey(Buffer.from(secret))),
   ]
   const config = { bindPort: 0, profile, secretKey: secret, label: "blue" }
   const us = await startTroupe({ name: "ours-a", bindAddress: nextAddress(), ...config })
@@ -272,7 +277,7 @@ live("a mixed ring works with a label, and with compression only on Troupe's sid
 
 live("a mixed ring works with the key that MetalLB derives from the Secret since v0.16", async (t) => {
   t.timeout(120_000)
-  const [, key = new Uint8Array()] = deriveMetallbKeys(Buffer.from(secret))
+  const [, key = new Uint8Array()] = deriveMetallbGossipKeys(Buffer.from(secret))
   const newer = (name: string) =>
     startMemberlist(real.binary, name, nextAddress(), ["-push-pull", "3s", "-key", hex(key)])
   const [oursA, oursB] = [await ours("ours-a", true), await ours("ours-b", true)]
@@ -293,7 +298,7 @@ live("a mixed ring works with the key that MetalLB derives from the Secret since
 requires(linux, goProgram, ipv6Loopback).serial("IPv6", async (t) => {
   t.timeout(120_000)
   const us = await startTroupe({ name: "ours-a", bindAddress: "::1", bindPort: 0, profile, secretKey: secret })
-  const flags = ["-push-pull", "3s", "-key", hex(deriveMetallbKey(Buffer.from(secret)))]
+  const flags = ["-push-pull", "3s", "-key", hex(deriveLegacyGossipKey(Buffer.from(secret)))]
   const them = await startMemberlist(real.binary, "real-a", "::1", flags)
   us.join(them)
   await agree([us, them])

@@ -3,13 +3,13 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 import ava from "ava"
-import type { SpeakerMetrics, WitnessStatus } from "../../../../actors/announcer/messages.ts"
+import type { SpeakerMetrics, SplitBrainWitnessStatus } from "../../../../actors/announcer/messages.ts"
 import { UserError } from "../../../../common/user-error.ts"
-import { scrape } from "../../../../daemon/metrics/metrics.ts"
+import { scrapeMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { speakerFlags } from "../../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../../daemon/flags/parse.ts"
-import { openWitness, witnessPasswordVariable } from "../../../../daemon/witness/open.ts"
+import { openSplitBrainWitness, redisPasswordEnvVariable } from "../../../../daemon/witness/open.ts"
 import { requires } from "../../../support/requires.ts"
 import { RedisServer, until } from "../../../support/witness/redis-server.ts"
 
@@ -21,7 +21,7 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 async function opened(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
   const flags = parseFlags(speakerFlags, args, env)
   if (!flags.ok) throw new Error(flags.error)
-  const witness = openWitness(flags.value, env)
+  const witness = openSplitBrainWitness(flags.value, env)
   witness?.store.close()
   return witness
 }
@@ -35,7 +35,7 @@ test("the witness is off by default, is set by flag or environment, and is not n
   const file = path.join(directory, "password")
   fs.writeFileSync(file, "secret\n")
   t.truthy(await opened(["--witness=redis://h", `--witness-password-file=${file}`]))
-  t.truthy(await opened(["--witness=redis://h"], { [witnessPasswordVariable]: "secret" }))
+  t.truthy(await opened(["--witness=redis://h"], { [redisPasswordEnvVariable]: "secret" }))
 })
 
 for (const [args, message] of [
@@ -98,7 +98,7 @@ const metrics: SpeakerMetrics = {
   isConfigurationLoaded: true,
   isConfigurationStale: false,
 }
-const witness: WitnessStatus = {
+const witness: SplitBrainWitnessStatus = {
   displayUrl: "redis://h:6379",
   up: true,
   claims: 3,
@@ -112,7 +112,7 @@ const witness: WitnessStatus = {
   yielded: ["192.0.2.2"],
 }
 const lines = async (of: SpeakerMetrics): Promise<string[]> => {
-  const text = await scrape((to) => exportSpeakerMetrics(to, of))
+  const text = await scrapeMetrics((to) => exportSpeakerMetrics(to, of))
   return text.split("\n").filter((line) => /^troupe_(witness|layer2_(election|sticky))/.test(line))
 }
 

@@ -6,9 +6,13 @@ import os from "node:os"
 import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
-import { parseWitness } from "../../../../daemon/witness/address.ts"
-import { openRedisStore } from "../../../../daemon/witness/redis-store.ts"
-import type { WitnessResponse, WitnessRequest, WitnessStore } from "../../../../cluster/witness/messages.ts"
+import { parseSplitBrainWitnessUrl } from "../../../../daemon/witness/address.ts"
+import { openRedisWitnessStore } from "../../../../daemon/witness/redis-store.ts"
+import type {
+  SplitBrainWitnessResponse,
+  SplitBrainWitnessRequest,
+  SplitBrainWitnessStore,
+} from "../../../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { requires } from "../../../support/requires.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
@@ -19,7 +23,7 @@ const test = requires("redis-server", "redis-cli", "openssl")
 const web = "192.0.2.10"
 const macs = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
-const open: (WitnessStore | RedisServer | Server)[] = []
+const open: (SplitBrainWitnessStore | RedisServer | Server)[] = []
 ava.afterEach.always(async () => {
   for (const one of open.splice(0)) {
     if (one instanceof RedisServer) await one.remove()
@@ -36,9 +40,9 @@ async function store(
   url: string,
   over: { readonly prefix?: string; readonly password?: string; readonly ca?: string } = {},
 ) {
-  const address = parseWitness(url, { prefix: "troupe:", ...over })
+  const address = parseSplitBrainWitnessUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisStore(address.value)
+  const made = await openRedisWitnessStore(address.value)
   open.push(made)
   return made
 }
@@ -50,21 +54,21 @@ async function freePort(): Promise<number> {
   await new Promise((done) => listener.close(done))
   return typeof address === "object" && address !== null ? address.port : 0
 }
-const claim = (epoch?: number, ip = web): WitnessRequest => ({
+const claim = (epoch?: number, ip = web): SplitBrainWitnessRequest => ({
   ip,
   operation: omitUndefined({ kind: "claim", epoch }),
 })
-const watch: WitnessRequest = { ip: web, operation: { kind: "watch" } }
-const release: WitnessRequest = { ip: web, operation: { kind: "release" } }
-const as = (to: WitnessStore, node: string, ttlMs = 60_000) => ({
-  exchange: async (...requests: readonly WitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
-  async one(request: WitnessRequest): Promise<WitnessResponse> {
+const watch: SplitBrainWitnessRequest = { ip: web, operation: { kind: "watch" } }
+const release: SplitBrainWitnessRequest = { ip: web, operation: { kind: "release" } }
+const as = (to: SplitBrainWitnessStore, node: string, ttlMs = 60_000) => ({
+  exchange: async (...requests: readonly SplitBrainWitnessRequest[]) => to.exchange({ node, macs, ttlMs }, requests),
+  async one(request: SplitBrainWitnessRequest): Promise<SplitBrainWitnessResponse> {
     const [answer] = await to.exchange({ node, macs, ttlMs }, [request])
     if (answer === undefined) throw new Error("no answer")
     return answer
   },
 })
-const otherNodes = ({ others }: WitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
+const otherNodes = ({ others }: SplitBrainWitnessResponse) => others.map(({ node, epoch }) => [node, epoch])
 
 const kinds = {
   async Redis() {
@@ -251,7 +255,7 @@ for (const [what, answer] of [
 }
 
 test("the witness URL is parsed and formatted for display", (t) => {
-  const where = (text: string, over = {}) => parseWitness(text, { prefix: "troupe:", ...over })
+  const where = (text: string, over = {}) => parseSplitBrainWitnessUrl(text, { prefix: "troupe:", ...over })
   const rows: readonly (readonly [string, object])[] = [
     ["redis://redis.example", { displayUrl: "redis://redis.example:6379", host: "redis.example", port: 6379 }],
     ["redis://192.0.2.9:7000/3", { displayUrl: "redis://192.0.2.9:7000/3", host: "192.0.2.9", port: 7000, db: 3 }],

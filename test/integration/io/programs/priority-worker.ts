@@ -3,7 +3,7 @@
 // loop.
 import { readdirSync, readFileSync } from "node:fs"
 import { parentPort, workerData } from "node:worker_threads"
-import { ThreadPriority, type PriorityChange } from "../../../../io/priority.ts"
+import { ThreadPriority, type ThreadPriorityChange } from "../../../../io/priority.ts"
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 
 /** Field 41 of proc_pid_stat(5); the name in field 2 may hold anything but ends with the last parenthesis. */
@@ -16,7 +16,7 @@ const policies = () =>
 
 export type PriorityReport =
   | { readonly kind: "started"; readonly ok: boolean; readonly policies: ReturnType<typeof policies> }
-  | { readonly kind: "changed"; readonly change: PriorityChange; readonly policies: ReturnType<typeof policies> }
+  | { readonly kind: "changed"; readonly change: ThreadPriorityChange; readonly policies: ReturnType<typeof policies> }
   | { readonly kind: "idle"; readonly usedMs: number }
 
 const post = (report: PriorityReport) => parentPort?.postMessage(report, [])

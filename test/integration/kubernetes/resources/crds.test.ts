@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { startEmbeddedApi } from "../../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { temporaryDirectory } from "../../../support/kubernetes/client/fake-api.ts"
 import { requires } from "../../../support/requires.ts"
@@ -10,7 +10,7 @@ const live = requires("kubectl")
 const run = promisify(execFile)
 
 live("kubectl applies deploy/crds, explains a field and lists a kind", async (t) => {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: [] })
+  const server = await startEmbeddedApiServer({ listen: [{}], definitions: [] })
   t.teardown(() => server.close())
   const cache = temporaryDirectory()
   const runKubectl = async (...args: string[]) =>

@@ -4,14 +4,14 @@ import os from "node:os"
 import path from "node:path"
 import { inspect, promisify } from "node:util"
 import ava from "ava"
-import type { Certificates, KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
+import type { WebhookCertificates, CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
 import {
   issueCertificates,
-  issueSelfSigned,
+  issueSelfSignedCertificate,
   issueServerCertificate,
 } from "../../../../kubernetes/certificates/issue.ts"
 import {
-  describeCertificateReason,
+  describeCertificateRenewalReason,
   checkCertificates,
   type CertificatePems,
 } from "../../../../kubernetes/certificates/verdict.ts"
@@ -26,8 +26,8 @@ ava.after.always(() => fs.rmSync(directory, { recursive: true }))
 const dnsName = "metallb-webhook-service.metallb-system.svc"
 const dayMs = 86_400_000
 const nowMs = Date.UTC(2027, 0, 1)
-let made: Certificates
-let other: Certificates
+let made: WebhookCertificates
+let other: WebhookCertificates
 let ecKey: string
 let good: CertificatePems
 ava.before(async () => {
@@ -36,7 +36,7 @@ ava.before(async () => {
   good = pemsOf(made)
 })
 
-const pemsOf = ({ ca, server }: Certificates): CertificatePems => ({
+const pemsOf = ({ ca, server }: WebhookCertificates): CertificatePems => ({
   "ca.crt": ca.cert,
   "ca.key": ca.key.reveal(),
   "tls.crt": server.cert,
@@ -48,7 +48,7 @@ function written(name: string, content: string): string {
   fs.writeFileSync(file, content)
   return file
 }
-const opensslText = async (name: string, { cert }: KeyPair) =>
+const opensslText = async (name: string, { cert }: CertificateWithKey) =>
   (await run("openssl", ["x509", "-noout", "-text", "-in", written(name, cert)])).stdout
 
 test("openssl verifies the server certificate against the CA, for its name and purpose", async (t) => {
@@ -83,7 +83,7 @@ test("a new server certificate keeps the CA", async (t) => {
 })
 
 test("the certificate of /metrics is its own CA, for localhost", async (t) => {
-  const text = await opensslText("metrics", await issueSelfSigned(nowMs))
+  const text = await opensslText("metrics", await issueSelfSignedCertificate(nowMs))
   t.regex(text, /DNS:localhost, IP Address:127.0.0.1/)
   t.regex(text, /CN ?= ?localhost/)
 })
@@ -136,7 +136,8 @@ test("each renewal reason renews the right certificates", async (t) => {
       kinds as (typeof verdict.reasons)[number]["kind"][],
       what,
     )
-    for (const reason of verdict.reasons) t.regex(describeCertificateReason(reason), /^[a-z]+[^\n]{5,120}$/, what)
+    for (const reason of verdict.reasons)
+      t.regex(describeCertificateRenewalReason(reason), /^[a-z]+[^\n]{5,120}$/, what)
   }
 })
 

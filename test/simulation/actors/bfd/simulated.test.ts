@@ -8,15 +8,15 @@ import {
   type DesiredBfdSession,
 } from "../../../../actors/bfd/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem, type System } from "../../../../supervision/system.ts"
-import type { Environment } from "../../../../supervision/environment.ts"
+import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3 }
 
 interface Node {
-  readonly system: System
+  readonly system: ActorSystem
   readonly reports: BfdReport[]
   /** Sends the sessions again, as after a restart of the actor. */
   republish(...sessions: DesiredBfdSession[]): void
@@ -29,9 +29,9 @@ function node(
   name: string,
   address: string,
   peer: string,
-  environment: Environment = sim.environment(name, { addresses: [address] }),
+  environment: ActorEnvironment = sim.environment(name, { addresses: [address] }),
 ): Node {
-  const system = startSystem({ name, environment, log: recordingLog() })
+  const system = startActorSystem({ name, environment, log: recordingLog() })
   const reports: BfdReport[] = []
   const subscriber: Actor<undefined, undefined, BfdReport> = {
     kind: "subscriber",
@@ -68,7 +68,7 @@ const to = (peer: string, more: Partial<DesiredBfdSession["profile"]> = {}): Des
 const steady = [0.5, 0.5] as const
 
 async function pair(seed: number, loss = 0): Promise<{ sim: Simulator; a: Node; b: Node }> {
-  const sim = simulate(seed, { network: { loss, delayMs: steady } })
+  const sim = createSimulator(seed, { network: { loss, delayMs: steady } })
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const b = node(sim, "b", "10.0.0.2", "10.0.0.1")
   a.want(to("10.0.0.2"))
@@ -124,7 +124,7 @@ test("every state change is reported in order, including a flap between two Up s
 })
 
 test("two passive sides stay silent", async (t) => {
-  const sim = simulate(11)
+  const sim = createSimulator(11)
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const b = node(sim, "b", "10.0.0.2", "10.0.0.1")
   a.want(to("10.0.0.2", { passiveMode: true }))
@@ -158,7 +158,7 @@ test("invalid settings are reported, and the session comes up after they are fix
 })
 
 test("sessions beyond the thread's limit are rejected and counted, and the others work", async (t) => {
-  const sim = simulate(8)
+  const sim = createSimulator(8)
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const many = Array.from({ length: 520 }, (_, at) => to(`10.0.${1 + (at >> 8)}.${at & 0xff}`, { passiveMode: true }))
   a.want(...many)
@@ -195,11 +195,11 @@ test("the session always recovers from seeded kills on both sides", async (t) =>
 })
 
 test("after an interface is recreated, the session recovers with a socket bound to the new one", async (t) => {
-  const sim = simulate(13, { network: { delayMs: steady } })
+  const sim = createSimulator(13, { network: { delayMs: steady } })
   const plain = sim.environment("a", { addresses: ["10.0.0.1"] })
   /** Counts how often the interface was created. */
   let generation = 1
-  const open: Environment["datagrams"]["open"] = (at, on) => {
+  const open: ActorEnvironment["datagrams"]["open"] = (at, on) => {
     const opened = plain.datagrams.open(at, on)
     if (!opened.ok || at.interface === undefined) return opened
     const bound = generation

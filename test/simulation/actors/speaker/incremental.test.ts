@@ -3,7 +3,7 @@
 import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
-import type { Member } from "../../../../cluster/messages.ts"
+import type { GossipMember } from "../../../../cluster/messages.ts"
 import { hashAddress } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
 import { maxLiveSpeakersAhead } from "../../../../decisions/announcement/failover-rank.ts"
@@ -54,7 +54,7 @@ const nodeStates: readonly Partial<NodeFacts>[] = [
   { networkUnavailable: true },
   { taints: [{ key: "troupe.dev/drain", value: "", effect: "NoSchedule" }] },
 ]
-const memberStates: readonly ((name: string, address: string) => Member)[] = [
+const memberStates: readonly ((name: string, address: string) => GossipMember)[] = [
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
   (name) => troupeMember(name, "alive", { claims: [], drained: true }),

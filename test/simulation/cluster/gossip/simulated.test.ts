@@ -1,10 +1,10 @@
 import test from "ava"
-import { gossipActor, type GossipMessage } from "../../../../cluster/gossip.ts"
-import type { Member, Members } from "../../../../cluster/messages.ts"
+import { gossipActor, type GossipActorMessage } from "../../../../cluster/gossip.ts"
+import type { GossipMember, GossipMemberList } from "../../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { simulate, type Simulator } from "../../../../supervision/simulator/environment.ts"
-import { startSystem, type System } from "../../../../supervision/system.ts"
+import { createSimulator, type Simulator } from "../../../../supervision/simulator/environment.ts"
+import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 
 /** Runs rings of the real gossip actor on simulated machines, with sockets, timers and crashes. */
 const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
@@ -12,13 +12,13 @@ const quiet: Log = { debug() {}, info() {}, warn() {}, error() {} }
 interface Machine {
   readonly name: string
   readonly address: string
-  system: System
-  members: readonly Member[]
+  system: ActorSystem
+  members: readonly GossipMember[]
   /** All member states that the node reported, in order. */
   readonly notifications: string[]
 }
 
-type OwnerMessage = Members | { readonly kind: "started"; readonly gossip: ActorRef<GossipMessage> }
+type OwnerMessage = GossipMemberList | { readonly kind: "started"; readonly gossip: ActorRef<GossipActorMessage> }
 
 /** Like the speaker's tree, it resends the desired state whenever the child restarts. */
 function owner(machine: Machine, peers: readonly string[]): Actor<null, null, OwnerMessage> {
@@ -63,11 +63,11 @@ interface Ring {
 }
 
 function ring(seed: number, size: number, loss = 0): Ring {
-  const simulator = simulate(seed, { network: { loss } })
+  const simulator = createSimulator(seed, { network: { loss } })
   const machines: Machine[] = []
   const boot = (machine: Machine): void => {
     const environment = simulator.environment(machine.name, { addresses: [machine.address] })
-    machine.system = startSystem({ name: machine.name, environment, log: quiet })
+    machine.system = startActorSystem({ name: machine.name, environment, log: quiet })
     machine.system.spawn({
       id: "owner",
       actor: owner(

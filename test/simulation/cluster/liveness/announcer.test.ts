@@ -1,7 +1,7 @@
 // The announcer's inputs to failure detection, its node meta, and its Events.
 import test from "ava"
 import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
-import type { Member } from "../../../../cluster/messages.ts"
+import type { GossipMember } from "../../../../cluster/messages.ts"
 import { nodeMetaVersion } from "../../../../cluster/node-meta.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -17,7 +17,7 @@ const macs: Readonly<Record<string, string>> = {
   bravo: "02:00:00:00:00:0b",
   charlie: "02:00:00:00:00:0c",
 }
-const marked = (name: string, state: Member["state"] = "alive"): Member => ({
+const marked = (name: string, state: GossipMember["state"] = "alive"): GossipMember => ({
   ...member(name, state),
   nodeMeta: { version: 1, macs: [macs[name] ?? ""] },
 })
@@ -116,7 +116,7 @@ test("a node with a drain taint hands over once another speaker supports drains"
   await it.change((cluster) => cluster.putNode(node("charlie", { taints })))
   t.true(it.addresses()?.includes("192.0.2.10"), "the others would not announce in its place")
   const membersWithMeta = ["alpha", "bravo", "charlie"].map(
-    (name): Member => ({ ...marked(name), nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
+    (name): GossipMember => ({ ...marked(name), nodeMeta: { version: nodeMetaVersion, macs: [macs[name] ?? ""] } }),
   )
   await it.members(...membersWithMeta)
   t.deepEqual(it.addresses(), [])

@@ -3,9 +3,9 @@ import test from "ava"
 import { reachableCondition } from "../../../../decisions/service-conditions.ts"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import type { Log } from "../../../../supervision/actor.ts"
-import { decodeArpClaim } from "../../../../protocols/arp/claim.ts"
-import { startSystem } from "../../../../supervision/system.ts"
-import type { Environment } from "../../../../supervision/environment.ts"
+import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
+import { startActorSystem } from "../../../../supervision/system.ts"
+import type { ActorEnvironment } from "../../../../supervision/environment.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 import { type Cluster, cluster as speakers, type Options } from "../../../support/liveness/cluster.ts"
 
@@ -13,7 +13,7 @@ const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const key = "default/web-0"
 
 /** Simulates a switch port that passes only packets for the host's own address, while `guards` returns true. */
-function behindGuard(environment: Environment, guards: () => boolean): Environment {
+function behindGuard(environment: ActorEnvironment, guards: () => boolean): ActorEnvironment {
   return {
     ...environment,
     packets: {
@@ -23,7 +23,7 @@ function behindGuard(environment: Environment, guards: () => boolean): Environme
         if (!opened.ok) return opened
         const { value } = opened
         const isForged = (frame: Uint8Array): boolean => {
-          const claim = decodeArpClaim(frame)
+          const claim = decodeArpIpMacBinding(frame)
           return claim.ok && claim.value.ip.startsWith("192.0.2.")
         }
         const send: typeof value.send = (frame) =>
@@ -41,7 +41,7 @@ function cluster(seed: number, options?: Options) {
     ...options,
   })
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: silent })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   return { ...it, guard: (on: boolean) => void (guarded = on) }
 }

@@ -2,10 +2,10 @@
 import test from "ava"
 import { serviceConditionsActor } from "../../../../actors/service-conditions/service-conditions.ts"
 import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import { reportTtlMs } from "../../../../config/cluster-api.ts"
+import { speakerReportTtlMs } from "../../../../config/cluster-api.ts"
 import type { ServiceCondition } from "../../../../config/facts.ts"
 import type { Log } from "../../../../supervision/actor.ts"
-import { startSystem } from "../../../../supervision/system.ts"
+import { startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 import { type Cluster, cluster as speakers, type Options, web } from "../../../support/liveness/cluster.ts"
@@ -15,7 +15,7 @@ const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 function cluster(seed: number, options?: Options): Cluster {
   const it = speakers(seed, options)
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: silent })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   return it
 }
@@ -118,7 +118,7 @@ test("a stale report keeps an existing condition for a while, but creates none",
   const uid = it.api.services.get(key)?.uid ?? ""
   it.api.reportServices({ nodeName: "delta", findings: [{ service: key, uid, reason: "GossipSplit", message }] })
   const environment = it.sim.environment("controller", { addresses: ["10.0.0.200"] })
-  const system = startSystem({ name: "controller", environment, log: silent })
+  const system = startActorSystem({ name: "controller", environment, log: silent })
   system.spawn({ id: "service-conditions", actor: serviceConditionsActor, config: { api: it.api } })
   await it.sim.runFor(10_000)
   t.is(condition(it), undefined)
@@ -127,6 +127,6 @@ test("a stale report keeps an existing condition for a while, but creates none",
   })
   await it.sim.runFor(10_000)
   t.is(condition(it)?.status, "True")
-  await it.sim.runFor(reportTtlMs)
+  await it.sim.runFor(speakerReportTtlMs)
   t.like(condition(it), { status: "False", reason: "Healed" })
 })

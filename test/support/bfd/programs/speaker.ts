@@ -3,11 +3,11 @@ import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
-import { createDescriptorTable } from "../../../../io/descriptors.ts"
-import type { Actor, Context, Log, ThreadEntry } from "../../../../supervision/actor.ts"
+import { createFileDescriptorTable } from "../../../../io/descriptors.ts"
+import type { Actor, Context, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 
 export type SpeakerCommand =
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
@@ -34,7 +34,7 @@ const logged = (level: string) => (msg: string, fields?: Readonly<Record<string,
   print({ ...fields, level, msg })
 const log: Log = { debug: () => {}, info: logged("info"), warn: logged("warn"), error: logged("error") }
 
-const speaker: Actor<ThreadEntry<BfdCommand>, State, Message> = {
+const speaker: Actor<ThreadEntryPoint<BfdCommand>, State, Message> = {
   kind: "speaker",
   start: (entry, context) => ({
     bfd: context.spawnThread({ id: "bfd", entry, started: () => ({ kind: "up" }) }),
@@ -65,13 +65,13 @@ function publishSessions({ bfd, sessions }: State, context: Context<Message>): v
   if (sessions !== undefined) context.send(bfd, { kind: "sessions", sessions })
 }
 
-const config: BfdThreadConfig = { descriptors: createDescriptorTable(), logLevel: "info" }
-const entry: ThreadEntry<BfdCommand> = {
+const config: BfdThreadConfig = { descriptors: createFileDescriptorTable(), logLevel: "info" }
+const entry: ThreadEntryPoint<BfdCommand> = {
   kind: "module",
   url: new URL("../../../../daemon/threads/bfd.ts", import.meta.url).href,
   config,
 }
-const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {

@@ -2,19 +2,19 @@ import { spawnSync } from "node:child_process"
 import { chmodSync, cpSync } from "node:fs"
 import path from "node:path"
 import {
-  buildIfMain,
-  getFastBuildFlags,
+  buildBinariesIfMainModule,
+  getFastGoBuildFlags,
   findGoBinary,
   getGoEnvironment,
-  defineGoPrograms,
+  createGoBinaryBuilder,
 } from "../../../../dev-cluster/programs/go-build.ts"
 
 /** Builds the frr-k8s version that MetalLB installs: its programs, its reloader, and its CRDs in `definitions`. */
-export const frrK8sPrograms = defineGoPrograms({
+export const frrK8sPrograms = createGoBinaryBuilder({
   directory: import.meta.dirname,
   name: "frr-k8s",
   sources: ["go.mod", "go.sum"],
-  flags: getFastBuildFlags(),
+  flags: getFastGoBuildFlags(),
   packages: ["github.com/metallb/frr-k8s/cmd/frr-k8s-controller", "github.com/metallb/frr-k8s/cmd/status"],
   finish(directory) {
     const where = ["list", "-m", "-f", "{{.Dir}}", "github.com/metallb/frr-k8s"]
@@ -32,4 +32,4 @@ export const frrK8sPrograms = defineGoPrograms({
   },
 })
 
-await buildIfMain(import.meta.url, "frr-k8s", frrK8sPrograms)
+await buildBinariesIfMainModule(import.meta.url, "frr-k8s", frrK8sPrograms)

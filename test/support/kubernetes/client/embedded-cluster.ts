@@ -1,10 +1,10 @@
 import type { ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { type KubernetesClusterApi, createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { loadCluster } from "../../../../kubernetes/client/load.ts"
-import { type EmbeddedApi, type KubeObject, startEmbeddedApi } from "../../../../api-server/index.ts"
+import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
+import { type EmbeddedApiServer, type KubeObject, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -14,7 +14,7 @@ export const ours = "metallb-system"
 
 /** Starts the embedded API server with the install namespace, the CRDs and two Troupe Pods, and creates clients for it. */
 export async function embeddedCluster(t: ExecutionContext) {
-  const server = await startEmbeddedApi({
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,
@@ -32,8 +32,8 @@ export async function embeddedCluster(t: ExecutionContext) {
   const log = memoryLog()
   const time = accelerated(20)
 
-  async function client(podName?: string): Promise<{ cluster: Cluster; api: KubernetesClusterApi }> {
-    const cluster = await loadCluster({ kubeconfig: file, time })
+  async function client(podName?: string): Promise<{ cluster: ApiServerClient; api: KubernetesClusterApi }> {
+    const cluster = await loadApiServerClient({ kubeconfig: file, time })
     if (!cluster.ok) throw new Error(cluster.error)
     const api = createClusterApi(cluster.value, omitUndefined({ namespace: ours, log, time, podName }))
     closing.push(async () => {
@@ -54,7 +54,7 @@ export async function embeddedCluster(t: ExecutionContext) {
 
 /** Sends one request to the API server, as a user would. */
 export async function send(
-  server: EmbeddedApi,
+  server: EmbeddedApiServer,
   method: string,
   at: string,
   body: unknown,
@@ -71,6 +71,6 @@ export async function send(
 export const customPath = (plural: string, name: string) =>
   `/apis/metallb.io/v1beta1/namespaces/${ours}/${plural}/${name}`
 
-export function custom(server: EmbeddedApi, kind: string): readonly KubeObject[] {
+export function custom(server: EmbeddedApiServer, kind: string): readonly KubeObject[] {
   return server.objects.list("metallb.io/v1beta1", kind, ours)
 }

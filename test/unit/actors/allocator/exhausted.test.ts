@@ -2,29 +2,34 @@ import test from "ava"
 import fc from "fast-check"
 import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
 import {
-  findCachedRefusal,
+  findCachedPoolRefusal,
   invalidateExhaustedPools,
   cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
-import { type SharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
+import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import type { AllocationReason } from "../../../../decisions/allocation/reasons.ts"
-import { onAddressReleased, onReconciled } from "../../../../actors/allocator/reconcile.ts"
+import { onAddressReleased, onServiceReconciled } from "../../../../actors/allocator/reconcile.ts"
 import { AllocationSimulator } from "../../../../admin/planning/allocation.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
-import type { Family } from "../../../../protocols/ip.ts"
+import type { IpFamily } from "../../../../protocols/ip.ts"
 import { nothing } from "../../../support/configuration.ts"
 import { type PoolSpecs, poolFactsOf, poolsOf } from "../../../support/pools.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import { settled, until } from "../../../support/supervision/harness.ts"
 import { startController, type RunningController } from "../../../support/allocator/running.ts"
 
-const terms = (key: string, sharing = ""): SharingConstraints => ({ key, ports: ["TCP/80"], sharing, backend: "" })
+const terms = (key: string, sharing = ""): AddressSharingConstraints => ({
+  key,
+  ports: ["TCP/80"],
+  sharing,
+  backend: "",
+})
 const state = (...exhausted: string[]) => ({
   directory: { definitions: new Map(), refs: new Map(), exhausted: new Set(exhausted) as ReadonlySet<string> },
   running: undefined as { key: string; mode: "converge"; mayHaveChanged: boolean } | undefined,
 })
-const refusal = (pool: string, free: readonly Family[] = []): AllocationReason => ({
+const refusal = (pool: string, free: readonly IpFamily[] = []): AllocationReason => ({
   kind: "pool-skipped",
   pool,
   reasons: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
@@ -39,8 +44,8 @@ test("the cached refusal equals the pool's own", (t) => {
       for (const key of ["a", "b"]) table.take(terms(key + family), [family])
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
       const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(findCachedRefusal(new Set(["p"]), request), table.take(request.terms, families))
-      t.is(findCachedRefusal(new Set(["q"]), request), undefined)
+      t.deepEqual(findCachedPoolRefusal(new Set(["p"]), request), table.take(request.terms, families))
+      t.is(findCachedPoolRefusal(new Set(["q"]), request), undefined)
     }
   }
 })
@@ -48,8 +53,8 @@ test("the cached refusal equals the pool's own", (t) => {
 test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
   const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
-  t.is(findCachedRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
-  t.is(findCachedRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
+  t.is(findCachedPoolRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
+  t.is(findCachedPoolRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
 })
 
 test("a pool is cached as exhausted when all families are full, until it releases an address", (t) => {
@@ -91,7 +96,7 @@ test("a release during a reconcile prevents caching and requeues the waiting Ser
       hasReleasedAddress: false,
       verdict,
     } as unknown as ServiceReconcileResult
-    onReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
+    onServiceReconciled(now, { kind: "reconciled", key: "ns/web", outcome, hasTimedOut: false }, context)
     t.deepEqual([...now.directory.exhausted], meanwhile ? [] : ["a"])
     t.deepEqual([...now.converging], meanwhile ? ["ns/web"] : [])
     t.deepEqual(

@@ -1,17 +1,17 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { sortForAdoption } from "../../../../actors/allocator/allocator-state.ts"
+import { sortServicesForAddressAdoption } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
 import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
 import { addressAssignedConditionType } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
-import { getStackFamily } from "../../../../decisions/allocation/families.ts"
+import { getIpFamilyOrDualStack } from "../../../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "../../../../actors/allocator/log-lines.ts"
 import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
 import {
   parseRequestedAddresses,
   getRequestedPool,
-  getSharingConstraints,
+  getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
 import type { IPAddressPoolSpec, NamespaceFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
@@ -56,7 +56,7 @@ for (const [what, facts, want] of [
   ["Local without a selector", { externalTrafficPolicy: "Local", selector: {} }, { backend: "" }],
   ["Cluster: no backend key", { externalTrafficPolicy: "Cluster", selector }, { backend: "" }],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, object])[])
-  test(`keys of a Service: ${what}`, (t) => t.like(getSharingConstraints(service("ns/web", facts)), want))
+  test(`keys of a Service: ${what}`, (t) => t.like(getAddressSharingConstraints(service("ns/web", facts)), want))
 
 const key = { annotations: { "metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": "10.0.0.1" } }
 const local = { ...key, externalTrafficPolicy: "Local" }
@@ -197,7 +197,7 @@ for (const [addresses, want] of [
   [["10.0.0.1", "fc00::1", "10.0.0.2"], 'IPFamilyForAddresses: invalid ips length 3 ["10.0.0.1" "fc00::1" "10.0.0.2"]'],
 ] as const)
   test(`family of [${addresses.join(" ")}]`, (t) => {
-    const family = getStackFamily(addresses)
+    const family = getIpFamilyOrDualStack(addresses)
     t.is(family.ok ? family.value : describeAllocationRefusal(family.error), want)
   })
 
@@ -444,7 +444,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ facts: service("ns/x", holding(...addresses)), last: undefined })
-  const order = sortForAdoption([
+  const order = sortServicesForAddressAdoption([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],

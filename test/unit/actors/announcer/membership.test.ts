@@ -1,16 +1,16 @@
 import test from "ava"
 import {
-  receiveMembers,
+  receiveGossipMembers,
   type GossipMembership,
-  initialMembership,
-  acceptMembers,
-  restartMembership,
+  initialGossipMembership,
+  acceptGossipMembers,
+  restartGossipMembershipWait,
 } from "../../../../actors/announcer/members.ts"
-import type { Member } from "../../../../cluster/messages.ts"
+import type { GossipMember } from "../../../../cluster/messages.ts"
 
 const addresses = { a: "10.0.0.1", b: "10.0.0.2", c: "10.0.0.3" }
 const pods = Object.values(addresses)
-const ring = (states: Partial<Record<keyof typeof addresses, Member["state"]>>): Member[] =>
+const ring = (states: Partial<Record<keyof typeof addresses, GossipMember["state"]>>): GossipMember[] =>
   Object.entries(states).map(([name, state]) => ({
     name,
     address: addresses[name as keyof typeof addresses],
@@ -20,34 +20,39 @@ const ring = (states: Partial<Record<keyof typeof addresses, Member["state"]>>):
 const inForce = ({ speakers }: GossipMembership) => (speakers === "unknown" ? speakers : [...speakers].join(""))
 
 test("alive and suspect members count, dead and departed ones do not", (t) => {
-  t.is(inForce(receiveMembers(initialMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods)), "ab")
-  t.is(inForce(receiveMembers(initialMembership, ring({ a: "alive", b: "left" }), [])), "a")
+  t.is(
+    inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "suspect", c: "dead" }), pods)),
+    "ab",
+  )
+  t.is(inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "left" }), [])), "a")
 })
 
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
-  const alone = receiveMembers(initialMembership, ring({ a: "alive" }), pods)
+  const alone = receiveGossipMembers(initialGossipMembership, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
-  t.is(inForce(acceptMembers(alone)), "a")
-  t.is(inForce(receiveMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
+  t.is(inForce(acceptGossipMembers(alone)), "a")
+  t.is(inForce(receiveGossipMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
 })
 
 test("no member list is accepted before the Pods are listed", (t) => {
-  t.is(inForce(receiveMembers(initialMembership, ring({ a: "alive", b: "alive" }), undefined)), "unknown")
+  t.is(inForce(receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive" }), undefined)), "unknown")
 })
 
 test("after the start-up wait, every member list is accepted", (t) => {
-  const settled = receiveMembers(initialMembership, ring({ a: "alive", b: "alive", c: "alive" }), pods)
-  t.is(inForce(receiveMembers(settled, ring({ a: "alive" }), pods)), "a")
+  const settled = receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive", c: "alive" }), pods)
+  t.is(inForce(receiveGossipMembers(settled, ring({ a: "alive" }), pods)), "a")
 })
 
 test("restarted gossip must list all previous speakers, alive or dead", (t) => {
-  const before = restartMembership(receiveMembers(initialMembership, ring({ a: "alive", b: "alive" }), []))
-  const alone = receiveMembers(before, ring({ a: "alive" }), [])
+  const before = restartGossipMembershipWait(
+    receiveGossipMembers(initialGossipMembership, ring({ a: "alive", b: "alive" }), []),
+  )
+  const alone = receiveGossipMembers(before, ring({ a: "alive" }), [])
   t.is(inForce(alone), "ab")
-  t.is(inForce(receiveMembers(alone, ring({ a: "alive", b: "dead" }), [])), "a")
+  t.is(inForce(receiveGossipMembers(alone, ring({ a: "alive", b: "dead" }), [])), "a")
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(acceptMembers(initialMembership)), "unknown")
-  t.false(acceptMembers(initialMembership).isSettled)
+  t.is(inForce(acceptGossipMembers(initialGossipMembership)), "unknown")
+  t.false(acceptGossipMembers(initialGossipMembership).isSettled)
 })

@@ -2,19 +2,22 @@ import test from "ava"
 import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
 import { diffPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
-import type { Peer, PeerSession } from "../../../../config/snapshot.ts"
-import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
+import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../../../config/snapshot.ts"
+import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
-const peer: Peer = { name: "p", nodeSelectors: [], session }
-const sessionsOf = (...peers: readonly Peer[]): SessionSettings[] =>
+const peer: ValidatedBgpPeer = { name: "p", nodeSelectors: [], session }
+const sessionsOf = (...peers: readonly ValidatedBgpPeer[]): BgpPeerSettings[] =>
   selectDesiredPeers({ peers, labels: { rack: "a" }, isDrained: false }, "worker-1").map((one) => one.session)
 
 test("a session has its resolved secrets, and a fallback router ID for nodes without an IPv4 address", (t) => {
-  const settings: PeerSession = { ...session, vrf: "red", passive: true }
+  const settings: BgpPeerSessionSettings = { ...session, vrf: "red", passive: true }
   const want = { ...settings, fallbackRouterId: "160.112.56.60" }
   const keys = { algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 2 } as const
-  const withSession = (more: Partial<PeerSession>): Peer => ({ ...peer, session: { ...settings, ...more } })
+  const withSession = (more: Partial<BgpPeerSessionSettings>): ValidatedBgpPeer => ({
+    ...peer,
+    session: { ...settings, ...more },
+  })
   t.deepEqual(
     sessionsOf(
       withSession({}),
@@ -35,7 +38,7 @@ test("a peer whose password could not be read gets no session instead of an unsi
   t.deepEqual(sessionsOf({ ...peer, isPasswordUnread: true }), [])
 })
 
-const desired = (name: string, more: Partial<SessionSettings> = {}): DesiredPeer => ({
+const desired = (name: string, more: Partial<BgpPeerSettings> = {}): DesiredPeer => ({
   name,
   session: { ...session, ...more },
   routes: [],

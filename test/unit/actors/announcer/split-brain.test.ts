@@ -1,15 +1,21 @@
 import test from "ava"
-import { describeWitnessConflict, describeGossipSplit } from "../../../../actors/reports/split-texts.ts"
+import { describeWitnessSplitBrain, describeGossipSplitBrain } from "../../../../actors/reports/split-texts.ts"
 
 const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
-    describeGossipSplit("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
+    describeGossipSplitBrain("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
     `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, but is considered dead by node "alpha" (${macA})`,
   )
   t.is(
-    describeWitnessConflict("alpha", [macA], { ip: "192.0.2.10", node: "bravo", macs: [macB], epoch: 2, ownEpoch: 1 }),
+    describeWitnessSplitBrain("alpha", [macA], {
+      ip: "192.0.2.10",
+      node: "bravo",
+      macs: [macB],
+      epoch: 2,
+      ownEpoch: 1,
+    }),
     `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (epochs 1 and 2)`,
   )
 })

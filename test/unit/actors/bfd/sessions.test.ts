@@ -1,21 +1,21 @@
 import test from "ava"
 import {
-  checkEcho,
-  buildDemuxTable,
+  findEchoDropReason,
+  buildBfdSessionLookupTable,
   type BfdPacketInfo,
-  demultiplex,
-  type DemuxEntry,
+  findSessionForBfdPacket,
+  type BfdSessionLookupEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
 import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
-import { selectHopMode } from "../../../../actors/bfd/hops.ts"
+import { selectSingleOrMultihop } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
-import { maxBfdSessions, resolveBfdSession, listSourcePorts } from "../../../../actors/bfd/settings.ts"
+import { maxBfdSessions, resolveBfdSession, listBfdSourcePorts } from "../../../../actors/bfd/settings.ts"
 import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
-import type { Environment } from "../../../../supervision/environment.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import type { ActorEnvironment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 
-const target = (owner: string, more: Partial<DemuxEntry<string>> = {}): DemuxEntry<string> => ({
+const target = (owner: string, more: Partial<BfdSessionLookupEntry<string>> = {}): BfdSessionLookupEntry<string> => ({
   owner,
   discriminator: 1,
   peer: "192.0.2.1",
@@ -23,7 +23,7 @@ const target = (owner: string, more: Partial<DemuxEntry<string>> = {}): DemuxEnt
   minimumTtl: 254,
   ...more,
 })
-const directory = buildDemuxTable([
+const directory = buildBfdSessionLookupTable([
   target("plain"),
   target("on eth1", { discriminator: 2, interface: "eth1" }),
   target("far", { discriminator: 3, multihop: true, local: "198.51.100.1", minimumTtl: 250 }),
@@ -54,7 +54,7 @@ const envelope = (more: Partial<BfdPacketInfo> = {}): BfdPacketInfo => ({
   ...more,
 })
 const find = (discriminator: number, more: Partial<BfdPacketInfo> = {}): string => {
-  const found = demultiplex(directory, packet(discriminator), envelope(more))
+  const found = findSessionForBfdPacket(directory, packet(discriminator), envelope(more))
   return typeof found === "string" ? found : found.owner
 }
 
@@ -84,13 +84,13 @@ for (const [what, discriminator, more, owner] of rows) {
 
 test("RFC 5880 §6.8.6: any other state with an unknown discriminator is discarded", (t) => {
   for (const state of ["admin-down", "init", "up"] as const)
-    t.is(demultiplex(directory, { ...packet(9), state }, envelope()), "no-session")
+    t.is(findSessionForBfdPacket(directory, { ...packet(9), state }, envelope()), "no-session")
 })
 
 test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t) => {
   const seen = new Set<number>()
   for (let slot = 0; slot < maxBfdSessions; slot++) {
-    for (const port of listSourcePorts(slot, slot * 7919)) {
+    for (const port of listBfdSourcePorts(slot, slot * 7919)) {
       if (seen.has(port) || port < 49_152 || port > 65_535) t.fail(`${port}`)
       seen.add(port)
     }
@@ -186,12 +186,13 @@ const hopRows: readonly (readonly [
   ["multihop is configured for an on-link peer", { multihop: true }, links, true],
 ]
 for (const [what, desired, known, multihop] of hopRows)
-  test(`single-hop or multihop: ${what}`, (t) => t.is(selectHopMode({ ...one, ...desired }, known).multihop, multihop))
+  test(`single-hop or multihop: ${what}`, (t) =>
+    t.is(selectSingleOrMultihop({ ...one, ...desired }, known).multihop, multihop))
 
 test("a recreated VRF gets a new socket", (t) => {
-  const environment = simulate(1).environment("a")
+  const environment = createSimulator(1).environment("a")
   const did: string[] = []
-  const open: Environment["datagrams"]["open"] = ({ interface: device = "any" }) => {
+  const open: ActorEnvironment["datagrams"]["open"] = ({ interface: device = "any" }) => {
     did.push(`open ${device}`)
     return {
       ok: true,
@@ -214,7 +215,7 @@ test("a recreated VRF gets a new socket", (t) => {
 })
 
 test("only Echo packets of a single-hop peer are returned", (t) => {
-  t.is(checkEcho(directory, envelope()), undefined)
-  t.is(checkEcho(directory, envelope({ ttl: 254 })), "ttl")
-  t.is(checkEcho(directory, envelope({ from: "192.0.2.99" })), "no-session")
+  t.is(findEchoDropReason(directory, envelope()), undefined)
+  t.is(findEchoDropReason(directory, envelope({ ttl: 254 })), "ttl")
+  t.is(findEchoDropReason(directory, envelope({ from: "192.0.2.99" })), "no-session")
 })

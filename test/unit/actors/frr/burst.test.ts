@@ -1,8 +1,8 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import type { Informer, InformerListener } from "../../../../kubernetes/client/informer.ts"
-import { createFrrK8sHost } from "../../../../kubernetes/client/frr-k8s.ts"
+import { createFrrK8sBackend } from "../../../../kubernetes/client/frr-k8s.ts"
 import { err, ok } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import { memoryLog } from "../../../support/kubernetes/client/fake-api.ts"
@@ -14,7 +14,7 @@ function started() {
   const listeners: InformerListener<unknown>[] = []
   const writtenAtMs: number[] = []
   let object: unknown
-  const request: Cluster["request"] = async ({ verb, body }) => {
+  const request: ApiServerClient["request"] = async ({ verb, body }) => {
     if (verb === "create" || verb === "update") {
       object = body
       writtenAtMs.push(time.monotonicMs())
@@ -35,8 +35,8 @@ function started() {
     relist: async () => undefined,
     stop: async () => undefined,
   })
-  const cluster = { request } as unknown as Cluster
-  const host = createFrrK8sHost("node-a", {
+  const cluster = { request } as unknown as ApiServerClient
+  const host = createFrrK8sBackend("node-a", {
     cluster,
     namespace: "metallb-system",
 

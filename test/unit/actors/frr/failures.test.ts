@@ -3,8 +3,8 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import { createFrrFilesHost } from "../../../../daemon/frr/files-host.ts"
-import { getReloaderFiles } from "../../../../daemon/frr/reloader-files.ts"
+import { createFrrSidecarClient } from "../../../../daemon/frr/files-host.ts"
+import { getFrrReloaderPaths } from "../../../../daemon/frr/reloader-files.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
@@ -15,12 +15,20 @@ import { exampleRouter } from "../../../support/frr/examples.ts"
 function setUp(t: ExecutionContext) {
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-test-"))
   t.teardown(() => rmSync(directory, { recursive: true }))
-  const files = getReloaderFiles(directory)
+  const files = getFrrReloaderPaths(directory)
   const { time, pass } = clock()
   const log = memoryLog()
   const frr: { answer: Result<string, string> } = { answer: err("no such file") }
   const query = async () => frr.answer
-  const host = createFrrFilesHost({ files, hostname: "node-a", logLevel: "error", debounceMs: 100, query, log, time })
+  const host = createFrrSidecarClient({
+    files,
+    hostname: "node-a",
+    logLevel: "error",
+    debounceMs: 100,
+    query,
+    log,
+    time,
+  })
   t.teardown(() => host.stop())
   let seen: FrrStatus | undefined
   host.follow((one) => {

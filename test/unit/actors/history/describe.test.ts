@@ -3,11 +3,11 @@ import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { historyActor, historyRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
 import { describeHistoryEntry } from "../../../../actors/history/describe.ts"
-import type { SessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
 import { poolNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
 
-const session: SessionReport = {
+const session: BgpSessionReport = {
   name: "router",
   address: "10.0.0.254",
   port: 179,

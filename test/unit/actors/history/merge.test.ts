@@ -1,7 +1,7 @@
 import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
 import { type FetchedHistory, mergeHistories } from "../../../../actors/history/merge.ts"
-import { reconstructState } from "../../../../actors/history/historical-state.ts"
+import { reconstructStateFromHistory } from "../../../../actors/history/historical-state.ts"
 
 const ips = ["192.0.2.1"]
 const leads = (atMs: number): HistoryEntry => ({
@@ -57,7 +57,7 @@ test("the announcing node is reconstructed throughout a fail-over and fail-back"
       { atMs: 5510, type: "handed-back", ips, to: "alpha" },
     ]),
   ])
-  const answers = (atMs: number) => reconstructState(merged, atMs).addresses.get("192.0.2.1")?.layer2
+  const answers = (atMs: number) => reconstructStateFromHistory(merged, atMs).addresses.get("192.0.2.1")?.layer2
   t.deepEqual([500, 1000, 2500, 4500, 5200, 5505, 6000].map(answers), [
     undefined,
     "alpha",
@@ -73,8 +73,8 @@ test("a speaker's start ends its earlier announcements", (t) => {
   const bgp: HistoryEntry = { atMs: 1000, type: "announcement-started", service: "default/web", ips, protocol: "bgp" }
   const session: HistoryEntry = { atMs: 1100, type: "session-up", peer: "router", address: "192.0.2.254" }
   const merged = mergeHistories([fetched("alpha", [bgp, session, { atMs: 3000, type: "started", version: "1" }])])
-  t.deepEqual(reconstructState(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
-  t.deepEqual(reconstructState(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
-  t.deepEqual(reconstructState(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
-  t.deepEqual(reconstructState(merged, 3000).sessions, [])
+  t.deepEqual(reconstructStateFromHistory(merged, 2000).addresses.get("192.0.2.1")?.bgp, ["alpha"])
+  t.deepEqual(reconstructStateFromHistory(merged, 2000).sessions, [{ node: "alpha", peer: "router", isUp: true }])
+  t.deepEqual(reconstructStateFromHistory(merged, 3000).addresses.get("192.0.2.1")?.bgp, [])
+  t.deepEqual(reconstructStateFromHistory(merged, 3000).sessions, [])
 })

@@ -9,7 +9,7 @@ import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { startSystem } from "../../../../supervision/system.ts"
+import { startActorSystem } from "../../../../supervision/system.ts"
 import { service } from "../../../support/announcer/facts.ts"
 
 const silent = { debug: () => undefined, info: () => undefined, warn: () => undefined, error: () => undefined }
@@ -25,7 +25,7 @@ const answerWithinMs = 60_000
 
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
-  const system = startSystem({ name: "history", environment: createRealEnvironment(), log: silent })
+  const system = startActorSystem({ name: "history", environment: createRealEnvironment(), log: silent })
   const files = new HistoryFileWriter(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()

@@ -2,11 +2,16 @@ import test from "ava"
 import {
   queueGratuitousAnnouncements,
   type AnnouncementBursts,
-  updateBursts,
-  getNextBurstDelayMs,
+  updateAnnouncementBursts,
+  getNextAnnouncementDelayMs,
   takeDueAnnouncements,
 } from "../../../../actors/layer2/bursts.ts"
-import { FrameCounter, mergeFrameReports, noFrameCounts, FrameTotals } from "../../../../actors/layer2/counts.ts"
+import {
+  ArpNdpFrameCounter,
+  mergeLayer2Reports,
+  emptyArpNdpFrameCounts,
+  ArpNdpFrameTotals,
+} from "../../../../actors/layer2/counts.ts"
 import type { Layer2Report } from "../../../../actors/layer2/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { ip } from "../../../support/arp/frames.ts"
@@ -24,7 +29,7 @@ function run(
   const sent: string[] = []
   let [now, rest] = [fromMs, bursts]
   for (;;) {
-    const waitMs = getNextBurstDelayMs(rest, now)
+    const waitMs = getNextAnnouncementDelayMs(rest, now)
     if (waitMs === undefined || now + waitMs > untilMs) return [sent, rest]
     now += waitMs
     const taken = takeDueAnnouncements(rest, now, repeatMs)
@@ -34,65 +39,65 @@ function run(
 }
 
 test("an extra announcement is sent at once, and neither shifts nor starts a burst", (t) => {
-  const [, running] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 3300)
+  const [, running] = run(updateAnnouncementBursts(new Map(), set(), set(a), 1000), 1000, 3300)
   const [sent, rest] = run(queueGratuitousAnnouncements(running, [a, b]), 3300, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `3300 ${b}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("a new address is announced five times, 1.1 seconds apart", (t) => {
-  const [sent, rest] = run(updateBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
+  const [sent, rest] = run(updateAnnouncementBursts(new Map(), set(), set(a), 1000), 1000, 60_000)
   t.deepEqual(sent, [`1000 ${a}`, `2100 ${a}`, `3200 ${a}`, `4300 ${a}`, `5400 ${a}`])
   t.is(rest.size, 0)
 })
 
 test("repeating an address does not restart its burst", (t) => {
-  const [, halfway] = run(updateBursts(new Map(), set(), set(a), 0), 0, 2500)
-  const [sent, rest] = run(updateBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
+  const [, halfway] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 2500)
+  const [sent, rest] = run(updateAnnouncementBursts(halfway, set(a), set(a), 2500), 2500, 60_000)
   t.deepEqual(sent, [`3300 ${a}`, `4400 ${a}`])
-  t.is(updateBursts(rest, set(a), set(a), 9000).size, 0)
+  t.is(updateAnnouncementBursts(rest, set(a), set(a), 9000).size, 0)
 })
 
 test("a removed address is no longer announced, and starts a new burst when it returns", (t) => {
-  const [, running] = run(updateBursts(new Map(), set(), set(a, b), 0), 0, 1500)
-  const without = updateBursts(running, set(a, b), set(b), 1500)
+  const [, running] = run(updateAnnouncementBursts(new Map(), set(), set(a, b), 0), 0, 1500)
+  const without = updateAnnouncementBursts(running, set(a, b), set(b), 1500)
   t.deepEqual(run(without, 1500, 2300)[0], [`2200 ${b}`])
-  const back = updateBursts(without, set(b), set(a, b), 2000)
+  const back = updateAnnouncementBursts(without, set(b), set(a, b), 2000)
   t.deepEqual(run(back, 2000, 2300)[0], [`2000 ${a}`, `2200 ${b}`])
 })
 
 test("a thousand new addresses are announced in batches, five times each", (t) => {
   const many = new Set(Array.from({ length: 1000 }, (_, i) => ip(`198.51.${i >> 8}.${i & 255}`)))
-  const bursts = updateBursts(new Map(), set(), many, 0)
+  const bursts = updateAnnouncementBursts(new Map(), set(), many, 0)
   t.is(takeDueAnnouncements(bursts, 0).due.length, 64)
   t.is(run(bursts, 0, 60_000)[0].length, 5000)
 })
 
 test("periodic announcements repeat until the address is removed", (t) => {
-  const [sent, running] = run(updateBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
+  const [sent, running] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 30_000, 10_000)
   t.deepEqual(sent.slice(4), [`4400 ${a}`, `14400 ${a}`, `24400 ${a}`])
-  t.is(updateBursts(running, set(a), set(), 30_000).size, 0)
+  t.is(updateAnnouncementBursts(running, set(a), set(), 30_000).size, 0)
 })
 
 test("a machine pause causes no flood of announcements afterwards", (t) => {
-  const [, bursts] = run(updateBursts(new Map(), set(), set(a), 0), 0, 0)
+  const [, bursts] = run(updateAnnouncementBursts(new Map(), set(), set(a), 0), 0, 0)
   t.deepEqual(run(bursts, 30_000, 31_000)[0], [`30000 ${a}`])
 })
 
 test("counts are taken once, and the next count triggers the callback", (t) => {
   let started = 0
-  const ledger = new FrameCounter(() => started++)
+  const ledger = new ArpNdpFrameCounter(() => started++)
   t.is(ledger.take(), undefined)
   ledger.add("requestsReceived", a)
   ledger.add("requestsReceived", a)
   ledger.add("responsesSent", a)
   t.is(started, 1)
-  const totals = new FrameTotals(new Map())
-  totals.add(ledger.take() ?? noFrameCounts)
+  const totals = new ArpNdpFrameTotals(new Map())
+  totals.add(ledger.take() ?? emptyArpNdpFrameCounts)
   t.is(ledger.take(), undefined)
   ledger.add("responsesSent", a)
   t.is(started, 2)
-  totals.add(ledger.take() ?? noFrameCounts)
+  totals.add(ledger.take() ?? emptyArpNdpFrameCounts)
   t.deepEqual(totals.report("all"), {
     requestsReceived: { [a]: 2 },
     responsesSent: { [a]: 2 },
@@ -101,17 +106,17 @@ test("counts are taken once, and the next count triggers the callback", (t) => {
 })
 
 test("above the limit, removed addresses are evicted and announced ones are kept", (t) => {
-  const all = new FrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
+  const all = new ArpNdpFrameTotals(new Map([[ip("10.0.0.0"), "all"]]))
   const totals = all.counts
   let merged: Layer2Report | undefined
   let reported = 0
   for (let i = 0; i < 5000; i++) {
-    const ledger = new FrameCounter(() => {})
+    const ledger = new ArpNdpFrameCounter(() => {})
     ledger.add("gratuitousSent", ip(`10.0.${i >> 8}.${i & 255}`))
-    all.add(ledger.take() ?? noFrameCounts)
+    all.add(ledger.take() ?? emptyArpNdpFrameCounts)
     const changes = all.report("changes")
     reported += Object.keys(changes.gratuitousSent).length
-    merged = mergeFrameReports(merged, { kind: "layer2-report", interfaces: [], ...changes })
+    merged = mergeLayer2Reports(merged, { kind: "layer2-report", interfaces: [], ...changes })
   }
   t.true(reported < 10_000, "reports list only the changed totals")
   t.deepEqual(merged?.gratuitousSent, all.report("all").gratuitousSent)

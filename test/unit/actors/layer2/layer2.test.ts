@@ -1,13 +1,13 @@
 // Runs the whole layer 2 tree on virtual time. `a` replies, and `b` sends requests and listens on the same segment.
 import test from "ava"
 import { layer2Actor } from "../../../../actors/layer2/layer2.ts"
-import type { Layer2Command, Layer2Report, Layer2Table } from "../../../../actors/layer2/messages.ts"
+import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "../../../../actors/layer2/messages.ts"
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
-import type { PacketSocketApi, PacketSocket, Environment } from "../../../../supervision/environment.ts"
+import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
+import type { PacketSocketApi, PacketSocket, ActorEnvironment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
 import { ip, mac } from "../../../support/arp/frames.ts"
 import { fullTable, type Layer2Entry } from "../../../support/speaker/tables.ts"
@@ -38,13 +38,13 @@ interface Fixture {
 }
 
 function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = () => ({})): Fixture {
-  const sim = simulate(1)
+  const sim = createSimulator(1)
   const card = (...addresses: readonly string[]) => ({ interfaces: [{ name: "eth0", segment: "lan", addresses }] })
   const plain = sim.environment("a", card("10.0.0.1", "fe80::1"))
-  const environment: Environment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
+  const environment: ActorEnvironment = { ...plain, packets: { ...plain.packets, ...change(plain.packets) } }
   const log = recordingLog()
   const reports: Fixture["reports"] = []
-  const parent: Actor<undefined, undefined, Layer2Report | Layer2Table> = {
+  const parent: Actor<undefined, undefined, Layer2Report | Layer2AddressTableUpdate> = {
     kind: "speaker",
     start(_, context) {
       const child = context.spawn<object, unknown, never>({
@@ -62,7 +62,7 @@ function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = 
       return state
     },
   }
-  const system = startSystem({ name: "layer2", environment, log })
+  const system = startActorSystem({ name: "layer2", environment, log })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   const seen: Seen[] = []
   const client = listen(sim, seen)

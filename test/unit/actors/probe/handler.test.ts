@@ -1,6 +1,6 @@
 import test from "ava"
 import type { ProbeReply } from "../../../../actors/probe/messages.ts"
-import { ProbeEndpoint } from "../../../../daemon/probe.ts"
+import { DiagnosticProbeHandler } from "../../../../daemon/probe.ts"
 
 const observations = { service: "default/web", node: "node-1", atMs: 0, durationMs: 1, answers: {} }
 
@@ -11,7 +11,7 @@ function setUp(answer: ProbeReply | undefined = { kind: "observed", observations
     calls.push(args)
     return Promise.resolve(answer)
   }
-  const { handler, metrics } = bound(new ProbeEndpoint(probe, () => nowMs))
+  const { handler, metrics } = bound(new DiagnosticProbeHandler(probe, () => nowMs))
   return {
     calls,
     later: (ms: number) => void (nowMs += ms),
@@ -28,7 +28,7 @@ function setUp(answer: ProbeReply | undefined = { kind: "observed", observations
     },
   }
 }
-const bound = (it: ProbeEndpoint) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
+const bound = (it: DiagnosticProbeHandler) => ({ handler: it.handler, metrics: it.metrics.bind(it) })
 
 test("a request names a Service and probes; an invalid one gets a helpful error", async (t) => {
   const { post, calls } = setUp()

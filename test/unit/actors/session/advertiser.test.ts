@@ -3,11 +3,11 @@ import { routerAdvertiserActor } from "../../../../actors/session/advertiser.ts"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
-import { startSystem } from "../../../../supervision/system.ts"
-import type { Network } from "../../../../supervision/environment.ts"
+import { startActorSystem } from "../../../../supervision/system.ts"
+import type { SocketApi } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
 
-type SendResult = ReturnType<NonNullable<Network["sendToAllNodes"]>>
+type SendResult = ReturnType<NonNullable<SocketApi["sendToAllNodes"]>>
 const sendResult: SendResult = { ok: true, value: undefined }
 const down: SendResult = { ok: false, error: { code: "ENETDOWN", message: "no link" } }
 
@@ -45,7 +45,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
     },
   })
   const log = { debug: write("debug"), info: write("info"), warn: write("warn"), error: write("error") }
-  const system = startSystem({ name: "advertiser-test", environment, log })
+  const system = startActorSystem({ name: "advertiser-test", environment, log })
   system.spawn({ id: "advertiser", actor: routerAdvertiserActor, config: { device: "eth0" } })
   await until("all rounds", () => waits.length >= rounds)
   const seen = { waits: [...waits], sent: [...sent], lines: [...lines] }

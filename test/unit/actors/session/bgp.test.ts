@@ -3,11 +3,11 @@ import type {
   BgpCommand,
   DesiredPeer,
   RouteGroup,
-  RoutesReport,
-  SessionSettings,
+  AdvertisedRoutesReport,
+  BgpPeerSettings,
 } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import type { ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
+import type { ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import { connectTcp } from "../../../../supervision/real-tcp.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { linux } from "../../../support/prerequisites.ts"
@@ -23,7 +23,7 @@ function peer(
   name: string,
   fake: FakePeer,
   routes: RouteGroup[],
-  settings: Partial<SessionSettings> = {},
+  settings: Partial<BgpPeerSettings> = {},
 ): DesiredPeer {
   const { port } = fake
   return {
@@ -33,7 +33,7 @@ function peer(
   }
 }
 
-const notifications = (messages: readonly ReceivedMessage[]): string[] =>
+const notifications = (messages: readonly ReceivedBgpMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 
 test.serial("a new session sends its routes and End-of-RIB, then incremental updates", async (t) => {
@@ -68,7 +68,7 @@ test.serial(
     const fake = await startFakePeer({ holdSeconds: 30 })
     const speaker = startSpeaker()
     const queryRoutes = (name: string) =>
-      speaker.system.ask<BgpCommand, RoutesReport>(
+      speaker.system.ask<BgpCommand, AdvertisedRoutesReport>(
         createActorRef("/speaker/bgp"),
         (replyTo) => ({ kind: "routes", name, replyTo }),
         5_000,
@@ -489,7 +489,7 @@ test.serial(
     const before = received?.messages.length ?? 0
     received?.send({ kind: "route-refresh", afi: 2, safi: 1, subtype: 0 })
     received?.send({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 })
-    const since = (): ReceivedMessage[] =>
+    const since = (): ReceivedBgpMessage[] =>
       (received?.messages ?? []).slice(before).filter(({ kind }) => kind !== "keepalive")
     await until("end", () => since().some((message) => message.kind === "route-refresh" && message.subtype === 2))
     const sent = since().flatMap((message) => (message.kind === "update" ? message.nlri : []))

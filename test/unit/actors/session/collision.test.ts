@@ -1,13 +1,13 @@
 import test, { type ExecutionContext } from "ava"
 import net from "node:net"
-import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
-import { takeFrames } from "../../../../protocols/bgp/framing.ts"
+import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpen, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
-import { decode, encode, type Message, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
+import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
-import type { Environment } from "../../../../supervision/environment.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import type { ActorEnvironment } from "../../../../supervision/environment.ts"
 import { linux } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -15,21 +15,21 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 
 /** The peer's end of a connection that the peer opens. */
 interface Caller {
-  readonly messages: ReceivedMessage[]
+  readonly messages: ReceivedBgpMessage[]
   readonly ended: () => boolean
-  send(message: Message): void
+  send(message: OutgoingBgpMessage): void
 }
 
 function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Caller {
   const socket = net.connect({ host: "127.0.0.1", port, localAddress })
   t.teardown(() => socket.destroy())
-  const messages: ReceivedMessage[] = []
+  const messages: ReceivedBgpMessage[] = []
   let rest: Uint8Array = new Uint8Array(0)
   let ended = false
   socket.on("error", () => {})
   socket.on("close", () => (ended = true))
   socket.on("data", (bytes) => {
-    const frames = takeFrames(rest, bytes)
+    const frames = splitBgpMessages(rest, bytes)
     rest = frames.rest
     for (const frame of frames.messages) {
       const message = decode(frame, { fourOctet: true })
@@ -44,10 +44,10 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
 }
 
 const keepalive = { kind: "keepalive" } as const
-const open = (asn = 64513) => buildOpen(asn, 90, "192.0.2.200" as Ip, defaultCapabilityOffer)
-const has = (messages: readonly ReceivedMessage[], kind: ReceivedMessage["kind"]): boolean =>
+const open = (asn = 64513) => buildOpenMessage(asn, 90, "192.0.2.200" as Ip, defaultCapabilityOffer)
+const has = (messages: readonly ReceivedBgpMessage[], kind: ReceivedBgpMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
-const summarize = (messages: readonly ReceivedMessage[]): string[] =>
+const summarize = (messages: readonly ReceivedBgpMessage[]): string[] =>
   messages.flatMap((message) => (message.kind === "notification" ? [describeNotification(message)] : []))
 const collision = "Cease/Connection Collision Resolution"
 
@@ -58,7 +58,7 @@ interface Stage {
 }
 
 /** The speaker has connected and is in OpenSent. The peer can also connect to it. */
-async function bothWays(t: ExecutionContext, settings: Partial<SessionSettings>): Promise<Stage> {
+async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>): Promise<Stage> {
   const fake = await startFakePeer({ answer: () => {} })
   const speaker = startSpeaker()
   const spare = net.createServer().listen(0, "127.0.0.1")
@@ -210,20 +210,20 @@ requires(linux).serial("unknown hosts are disconnected without a NOTIFICATION, a
 
 /** Simulates a router that connects to the node and establishes a session. Counts the UPDATEs with routes that it receives. */
 function connectFrom(
-  environment: Environment,
+  environment: ActorEnvironment,
   gracefulRestart: boolean,
 ): { routes: number; readonly refused: string[] } {
   const seen = { routes: 0, refused: [] as string[] }
   const restart = { seconds: 120, restarting: true }
   const offer = gracefulRestart ? { ...defaultCapabilityOffer, gracefulRestart: restart } : defaultCapabilityOffer
   let rest: Uint8Array = new Uint8Array(0)
-  const send = (message: Message): void => void tcp.send(encode(message, { fourOctet: true }))
+  const send = (message: OutgoingBgpMessage): void => void tcp.send(encode(message, { fourOctet: true }))
   const tcp = environment.network.connectTcp(
     { address: "10.1.0.9", port: 179, timeoutMs: 10_000 },
     {
-      opened: () => send(buildOpen(64513, 90, "10.1.0.1" as Ip, offer)),
+      opened: () => send(buildOpenMessage(64513, 90, "10.1.0.1" as Ip, offer)),
       data(bytes) {
-        const frames = takeFrames(rest, bytes)
+        const frames = splitBgpMessages(rest, bytes)
         rest = frames.rest
         for (const frame of frames.messages) {
           const message = decode(frame, { fourOctet: true })
@@ -242,8 +242,8 @@ function connectFrom(
 for (const gracefulRestart of [true, false]) {
   const title = gracefulRestart ? "is taken at once (RFC 4724 §5)" : "without graceful restart waits (RFC 4271 §6.8)"
   test(`a router that reboots and connects again ${title}`, async (t) => {
-    const sim = simulate(1)
-    const router = (): Environment => sim.environment("router", { addresses: ["10.1.0.1"] })
+    const sim = createSimulator(1)
+    const router = (): ActorEnvironment => sim.environment("router", { addresses: ["10.1.0.1"] })
     const speaker = startSpeaker({ environment: sim.environment("node", { addresses: ["10.1.0.9"] }), config: {} })
     const session = { myASN: 64512, peerASN: 64513, address: "10.1.0.1", port: 179, holdSeconds: 90 }
     const restart = gracefulRestart ? { gracefulRestart: { seconds: 120 } } : {}

@@ -1,6 +1,6 @@
 import test from "ava"
-import type { DesiredPeer, SessionSettings } from "../../../../actors/session/messages.ts"
-import { encode, type Message } from "../../../../protocols/bgp/packet.ts"
+import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import { encode, type OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
@@ -13,7 +13,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 const holdSeconds = 3600
 const own = Array.from({ length: 1000 }, (_, i) => `198.18.${i >> 8}.${i & 255}/32`)
 
-function peer(name: string, { port }: FakePeer, settings: Partial<SessionSettings> = {}): DesiredPeer {
+function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredPeer {
   return {
     name,
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds, ...settings },
@@ -22,7 +22,7 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 }
 
 /** Establishes both sessions. `bad` is the hostile peer's connection. */
-async function startWithGoodPeer(settings: Partial<SessionSettings>) {
+async function startWithGoodPeer(settings: Partial<BgpPeerSettings>) {
   const speaker = startSpeaker({ thread: true })
   const fakes = [
     await startFakePeer({ holdSeconds }),
@@ -44,7 +44,7 @@ async function startWithGoodPeer(settings: Partial<SessionSettings>) {
 /** Sends as fast as the socket accepts, until the condition holds. */
 async function flood(
   { socket }: FakeConnection,
-  messages: readonly Message[],
+  messages: readonly OutgoingBgpMessage[],
   done: () => Promise<boolean>,
 ): Promise<void> {
   const chunk = Buffer.concat(messages.map((message) => encode(message, { fourOctet: true })))
@@ -75,8 +75,10 @@ async function waiting(speaker: Speaker, name: string): Promise<number> {
 const routes = Array.from({ length: 20 }, (_, block) =>
   Array.from({ length: 900 }, (_, i) => prefix(`11.${block * 4 + (i >> 8)}.${i & 255}.0/24`)),
 )
-const announced = routes.map((nlri): Message => ({ kind: "update", withdrawn: [], attributes, nlri }))
-const withdrawn = routes.map((gone): Message => ({ kind: "update", withdrawn: gone, attributes: {}, nlri: [] }))
+const announced = routes.map((nlri): OutgoingBgpMessage => ({ kind: "update", withdrawn: [], attributes, nlri }))
+const withdrawn = routes.map(
+  (gone): OutgoingBgpMessage => ({ kind: "update", withdrawn: gone, attributes: {}, nlri: [] }),
+)
 
 for (const [title, messages] of [
   ["far more routes than the maximum", announced],
@@ -108,7 +110,10 @@ test.serial("a flood of ROUTE-REFRESH requests is answered once a second", async
   const { speaker, bad, end } = await startWithGoodPeer({})
   const tableBytes = bad.bytes
   const fromMs = performance.now()
-  const requests = Array.from({ length: 1000 }, (): Message => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }))
+  const requests = Array.from(
+    { length: 1000 },
+    (): OutgoingBgpMessage => ({ kind: "route-refresh", afi: 1, safi: 1, subtype: 0 }),
+  )
   let times = 0
   await flood(bad, requests, () => Promise.resolve(++times > 100))
   const markers = () =>

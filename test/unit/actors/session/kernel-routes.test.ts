@@ -1,17 +1,22 @@
 import test, { type ExecutionContext } from "ava"
 import type { DesiredPeer } from "../../../../actors/session/messages.ts"
 import {
-  diffKernelState,
-  type PeerImports,
+  diffKernelRoutingState,
+  type ImportedPeerRoutes,
   planKernelRoutes,
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
-import { buildEndOfRib, type Update } from "../../../../protocols/bgp/update.ts"
-import { buildOpen, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
+import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
 import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
-import type { KernelRoute, KernelRule, RoutingChange, KernelRoutingApi } from "../../../../supervision/environment.ts"
+import type {
+  KernelRoute,
+  KernelRoutingRule,
+  RoutingChange,
+  KernelRoutingApi,
+} from "../../../../supervision/environment.ts"
 import { type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
 
@@ -29,7 +34,7 @@ const route = (text: string, nextHop: string, more: Partial<ReceivedRoute> = {})
   localPref: 100,
   ...more,
 })
-const from = (peer: string, ...routes: ReceivedRoute[]): PeerImports => ({
+const from = (peer: string, ...routes: ReceivedRoute[]): ImportedPeerRoutes => ({
   peer,
   table: 1,
   isExternal: true,
@@ -96,8 +101,8 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
     metric: 20,
     nextHops: gateways.map((gateway) => ({ gateway, interfaceIndex: 2 })),
   })
-  const rule = (from: string): KernelRule => ({ from, table: 1, priority: 17_900 })
-  const state = (routes: KernelRoute[], rules: KernelRule[]) => ({
+  const rule = (from: string): KernelRoutingRule => ({ from, table: 1, priority: 17_900 })
+  const state = (routes: KernelRoute[], rules: KernelRoutingRule[]) => ({
     routes: new Map(routes.map((one) => [one.prefix, one])),
     rules: new Map(rules.map((one) => [one.from, one])),
   })
@@ -106,17 +111,17 @@ test("the diff adds routes before it removes any, and skips unchanged ones", (t)
     [kernelRoute("a", "2", "1"), kernelRoute("b", "2"), kernelRoute("d", "1")],
     [rule("y"), rule("z")],
   )
-  const changes = diffKernelState(now, wanted).map(
+  const changes = diffKernelRoutingState(now, wanted).map(
     (change) => `${change.kind} ${"route" in change ? change.route.prefix : change.rule.from}`,
   )
   t.deepEqual(changes, ["set-route b", "set-route d", "set-rule z", "remove-rule x", "remove-route c"])
-  t.deepEqual(diffKernelState(now, now), [])
+  t.deepEqual(diffKernelRoutingState(now, now), [])
 })
 
 /** An in-memory kernel that can reject selected changes. */
 class FakeKernel implements KernelRoutingApi {
   readonly routes = new Map<string, KernelRoute>()
-  readonly rules = new Map<string, KernelRule>()
+  readonly rules = new Map<string, KernelRoutingRule>()
   refuses: (change: RoutingChange) => string | undefined = () => undefined
 
   listOwned() {
@@ -138,13 +143,13 @@ class FakeKernel implements KernelRoutingApi {
   }
 }
 
-const announce = (...prefixes: string[]): Update => ({
+const announce = (...prefixes: string[]): BgpUpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: { origin: "igp", asPath: [{ type: "sequence", asns: [64513] }], nextHop: "192.0.2.2" as Ip },
   nlri: prefixes.map(prefix),
 })
-const withdraw = (...prefixes: string[]): Update => ({
+const withdraw = (...prefixes: string[]): BgpUpdateMessage => ({
   kind: "update",
   withdrawn: prefixes.map(prefix),
   attributes: {},
@@ -156,7 +161,9 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
   const fake = await startFakePeer({
     answer(message, connection: FakeConnection) {
       if (message.kind === "open") {
-        connection.send(buildOpen(64513, 90, "192.0.2.200" as Ip, { ...defaultCapabilityOffer, routeRefresh: true }))
+        connection.send(
+          buildOpenMessage(64513, 90, "192.0.2.200" as Ip, { ...defaultCapabilityOffer, routeRefresh: true }),
+        )
         connection.send({ kind: "keepalive" })
         connection.send(announce(...first))
         connection.send(buildEndOfRib("ipv4"))

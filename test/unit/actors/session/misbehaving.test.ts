@@ -1,9 +1,9 @@
 import test from "ava"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import type { DesiredPeer, SessionReport, SessionSettings } from "../../../../actors/session/messages.ts"
-import { encode, type Message, type ReceivedMessage } from "../../../../protocols/bgp/packet.ts"
-import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
+import type { DesiredPeer, BgpSessionReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import { encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
+import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -12,7 +12,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 /** A misbehaving peer beside a healthy one. Checks the reported error and the effect on the healthy session. */
 
 const prefixes = ["10.0.0.1/32", "10.0.0.2/32"]
-function peer(name: string, { port }: FakePeer, settings: Partial<SessionSettings> = {}): DesiredPeer {
+function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredPeer {
   return {
     name,
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
@@ -23,8 +23,8 @@ function peer(name: string, { port }: FakePeer, settings: Partial<SessionSetting
 interface Misbehavior {
   readonly title: string
   /** The misbehaving peer's reaction to a message. If absent, it reacts normally. */
-  readonly answer: (message: ReceivedMessage, connection: FakeConnection) => void
-  readonly settings?: Partial<SessionSettings>
+  readonly answer: (message: ReceivedBgpMessage, connection: FakeConnection) => void
+  readonly settings?: Partial<BgpPeerSettings>
   /** The expected error in the status and the log. */
   readonly expectedError: RegExp
   readonly established?: true
@@ -36,19 +36,19 @@ interface Opened {
   readonly identifier?: string
   readonly offer?: CapabilityOffer
 }
-const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): Message =>
-  buildOpen(asn, holdSeconds, identifier as Ip, offer)
+const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): OutgoingBgpMessage =>
+  buildOpenMessage(asn, holdSeconds, identifier as Ip, offer)
 const onOpen =
-  (...messages: readonly Message[]) =>
-  (message: ReceivedMessage, connection: FakeConnection): void => {
+  (...messages: readonly OutgoingBgpMessage[]) =>
+  (message: ReceivedBgpMessage, connection: FakeConnection): void => {
     if (message.kind === "open") for (const one of messages) connection.send(one)
   }
 const raw =
   (bytes: Uint8Array | string) =>
-  (message: ReceivedMessage, { socket }: FakeConnection): void => {
+  (message: ReceivedBgpMessage, { socket }: FakeConnection): void => {
     if (message.kind === "open") socket.write(bytes)
   }
-const keepalive: Message = { kind: "keepalive" }
+const keepalive: OutgoingBgpMessage = { kind: "keepalive" }
 
 const misbehaviors: readonly Misbehavior[] = [
   {
@@ -166,7 +166,7 @@ for (const { title, answer, settings, expectedError, established } of misbehavio
     const reason = (): string => speaker.session("bad")?.lastError ?? ""
     // Later errors may differ, but keep the first one as their cause.
     const isReported = (): boolean => speaker.reports.some(({ sessions }) => sessions.some(hasExpectedError))
-    const hasExpectedError = ({ name, lastError = "" }: SessionReport): boolean =>
+    const hasExpectedError = ({ name, lastError = "" }: BgpSessionReport): boolean =>
       name === "bad" && expectedError.test(lastError)
     await until("the reason", isReported, 20_000, reason)
     if (established) {

@@ -2,11 +2,11 @@
 import { once } from "node:events"
 import net from "node:net"
 import test, { type ExecutionContext } from "ava"
-import { openConnection } from "../../../../actors/session/connection.ts"
-import { createMessageCounters } from "../../../../actors/session/counters.ts"
-import type { Event } from "../../../../protocols/bgp/session.ts"
+import { openBgpConnection } from "../../../../actors/session/connection.ts"
+import { createSentAndReceivedCounters } from "../../../../actors/session/counters.ts"
+import type { BgpFsmEvent } from "../../../../protocols/bgp/session.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/session/system.ts"
 
 const minuteMs = 60_000
@@ -15,12 +15,12 @@ async function withFullBuffer(t: ExecutionContext) {
   const server = net.createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1")
   await once(server, "listening")
   const { address, port } = server.address() as net.AddressInfo
-  const simulator = simulate(1)
-  const seen = { events: [] as Event[], drained: false, gone: false }
-  const connection = openConnection(
+  const simulator = createSimulator(1)
+  const seen = { events: [] as BgpFsmEvent[], drained: false, gone: false }
+  const connection = openBgpConnection(
     createRealEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
-    { counters: createMessageCounters(), shouldKeepUpdates: false },
+    { counters: createSentAndReceivedCounters(), shouldKeepUpdates: false },
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),

@@ -1,13 +1,13 @@
 import test from "ava"
-import type { SessionSettings } from "../../../../actors/session/messages.ts"
+import type { BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { defaultConnectBackoff, resolveBgpSession } from "../../../../actors/session/settings.ts"
-import type { Network } from "../../../../supervision/environment.ts"
+import type { SocketApi } from "../../../../supervision/environment.ts"
 
-const able = { supportsTcpMd5: true, supportsTcpRouting: true } as Network
-const unable = {} as Network
-const settings: SessionSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
+const able = { supportsTcpMd5: true, supportsTcpRouting: true } as SocketApi
+const unable = {} as SocketApi
+const settings: BgpPeerSettings = { myASN: 64512, peerASN: 64513, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 
-const plan = (more: Partial<SessionSettings>, network = able) =>
+const plan = (more: Partial<BgpPeerSettings>, network = able) =>
   resolveBgpSession({ ...settings, ...more }, defaultConnectBackoff, network)
 const target = { address: "192.0.2.1", port: 179, timeoutMs: 10_000 }
 const session = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: defaultConnectBackoff }
@@ -34,7 +34,7 @@ for (const [more, want] of [
     { address: "eth0", interface: "eth0" },
     { address: "eth0", device: "eth0", unnumbered: true },
   ],
-] as const satisfies readonly (readonly [Partial<SessionSettings>, object])[])
+] as const satisfies readonly (readonly [Partial<BgpPeerSettings>, object])[])
   test(`connection target: ${JSON.stringify(more)}`, (t) => {
     const made = plan(more)
     t.deepEqual(made.ok ? made.value.target : made.error, { ...target, ...want })
@@ -45,7 +45,7 @@ for (const [more, want] of [
   [{ connectSeconds: 7 }, { retry: { firstMs: 7_000, maxMs: 7_000 } }],
   [{ peerASN: "internal" }, { peerASN: "internal" }],
   [{ routerId: "10.0.0.1" }, { routerId: "10.0.0.1" }],
-] as const satisfies readonly (readonly [Partial<SessionSettings>, object])[])
+] as const satisfies readonly (readonly [Partial<BgpPeerSettings>, object])[])
   test(`transport options: ${JSON.stringify(more)}`, (t) => {
     const made = plan(more)
     t.deepEqual(made.ok ? made.value.session : made.error, { ...session, ...want } as unknown)
@@ -100,7 +100,7 @@ for (const [more, network, text] of [
     able,
     "an unnumbered peer cannot use a listen port, because inbound connections are matched by address",
   ],
-] as const satisfies readonly (readonly [Partial<SessionSettings>, Network, string])[])
+] as const satisfies readonly (readonly [Partial<BgpPeerSettings>, SocketApi, string])[])
   test(`invalid settings are rejected: ${JSON.stringify(more).replaceAll("hunter2", "*")}`, (t) => {
     const made = plan(more, network)
     t.is(made.ok ? undefined : made.error, text)

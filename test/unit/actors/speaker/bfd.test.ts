@@ -1,8 +1,8 @@
 import test from "ava"
 import { toBfdSessionKey, type BfdSessionId, type BfdSessionReport } from "../../../../actors/bfd/messages.ts"
-import type { BgpReport, SessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpReport, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
-import { scrape } from "../../../../daemon/metrics/metrics.ts"
+import { scrapeMetrics } from "../../../../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../../../../daemon/metrics/speaker.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, speaker } from "../../../support/speaker/harness.ts"
@@ -53,7 +53,7 @@ const report = (id: BfdSessionId, state: "up" | "down", pathLosses: number): Bfd
 
 const noMessages = { opens: 0, updates: 0, notifications: 0, keepalives: 0, routeRefreshes: 0, total: 0 }
 /** The BGP report for an unnumbered peer on eth1 that is connected to this address. */
-const unnumbered = (address: string): SessionReport => ({
+const unnumbered = (address: string): BgpSessionReport => ({
   name: "link",
   address: "eth1",
   port: 179,
@@ -176,7 +176,7 @@ test("status and metrics have the sessions under MetalLB's names", async (t) => 
     ],
   )
   const metrics = await speaker.metrics()
-  const lines = (await scrape((to) => exportSpeakerMetrics(to, metrics))).split("\n")
+  const lines = (await scrapeMetrics((to) => exportSpeakerMetrics(to, metrics))).split("\n")
   for (const line of [
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="default"} 1',
     'metallb_bfd_session_up{peer="10.0.0.254",vrf="red"} 0',

@@ -3,10 +3,10 @@ import type { Layer2Command } from "../../../../actors/layer2/messages.ts"
 import { type SpeakerMessage, speakerActor } from "../../../../actors/speaker.ts"
 import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../../cluster/messages.ts"
-import { KeyRotation } from "../../../../daemon/keyring.ts"
-import type { Actor, Log, ThreadEntry } from "../../../../supervision/actor.ts"
-import { type Simulator, simulate } from "../../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem, type System } from "../../../../supervision/system.ts"
+import { GossipKeyRotation } from "../../../../daemon/keyring.ts"
+import type { Actor, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
+import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/facts.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
 import { plain, pods, put } from "../../../support/speaker/harness.ts"
@@ -26,7 +26,7 @@ interface Ring {
   readonly tables: Map<string, readonly string[]>
   /** Every published table, with its host. */
   readonly published: { readonly host: string; readonly ips: readonly string[] }[]
-  readonly systems: Map<string, System>
+  readonly systems: Map<string, ActorSystem>
   start(host: string, secretKey?: string): void
   die(host: string): void
   /** Returns true if exactly these hosts answer, one for each address, in the order of `addresses`. */
@@ -34,7 +34,7 @@ interface Ring {
 }
 
 function ring(seed: number): Ring {
-  const sim = simulate(seed, { network: { loss: 0.02 } })
+  const sim = createSimulator(seed, { network: { loss: 0.02 } })
   const cluster = new MemoryClusterApi()
   for (const host of hosts) cluster.putNode(node(host))
   cluster.configure(plain)
@@ -42,9 +42,9 @@ function ring(seed: number): Ring {
   for (const [i, address] of addresses.entries()) put(cluster, `web-${i}`, address)
   const tables = new Map<string, readonly string[]>()
   const published: { host: string; ips: readonly string[] }[] = []
-  const systems = new Map<string, System>()
+  const systems = new Map<string, ActorSystem>()
 
-  const table = (host: string): ThreadEntry<Layer2Command> => {
+  const table = (host: string): ThreadEntryPoint<Layer2Command> => {
     const received: Layer2Command[] = []
     const actor: Actor<unknown, unknown, Layer2Command> = {
       kind: "table",
@@ -63,7 +63,7 @@ function ring(seed: number): Ring {
     return { kind: "inline", actor, config: undefined }
   }
   const idle: Actor<unknown, unknown, { readonly kind: string }> = { kind: "idle", start() {}, receive() {} }
-  const gossip = (host: string, secretKey: string): ThreadEntry<GossipCommand> => ({
+  const gossip = (host: string, secretKey: string): ThreadEntryPoint<GossipCommand> => ({
     kind: "inline",
     actor: gossipActor,
     config: { name: host, bindAddress: addressOf(host), bindPort: 7946, profile: "lan", secretKey },
@@ -76,7 +76,7 @@ function ring(seed: number): Ring {
     systems,
     start(host, secretKey = "hush") {
       const environment = sim.environment(host, { addresses: [addressOf(host)] })
-      const system = startSystem({ name: host, environment, log: silent })
+      const system = startActorSystem({ name: host, environment, log: silent })
       systems.set(host, system)
       system.spawn({
         id: "speaker",
@@ -173,7 +173,7 @@ async function rotatingRing(seed: number) {
   const { timers } = harness.sim.environment("clock", { addresses: ["10.0.1.1"] })
   for (const system of harness.systems.values()) {
     const speaker = createActorRef<SpeakerMessage>("/speaker")
-    const rotation = new KeyRotation(Buffer.from("hush"), timers, (keyring) =>
+    const rotation = new GossipKeyRotation(Buffer.from("hush"), timers, (keyring) =>
       system.send(speaker, { kind: "keyring", keyring }),
     )
     rotation.rotateTo(Buffer.from("new"))

@@ -1,5 +1,5 @@
 import test from "ava"
-import type { SessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
 import { peerNamed } from "../../../support/configuration.ts"
 import { plain, put, sessionReport as report, speaker } from "../../../support/speaker/harness.ts"
 
@@ -9,7 +9,7 @@ test("session objects show up and down within a second and connection attempts e
   await harness.change((cluster) => put(cluster, "web", "192.0.2.1"))
   const sets = harness.cluster.sessionStateSets
   const written = () => [...(sets.at(-1)?.sessions ?? [])].map(([name, { bgpStatus }]) => `${name} ${bgpStatus}`).join()
-  const sendReport = (...sessions: readonly SessionReport[]) => harness.bgpReport({ kind: "bgp-report", sessions })
+  const sendReport = (...sessions: readonly BgpSessionReport[]) => harness.bgpReport({ kind: "bgp-report", sessions })
   await harness.pass(1_000)
   t.is(written(), "router Idle")
   t.is(sets.at(-1)?.nodeName, "charlie")

@@ -1,6 +1,6 @@
 // Tests what a speaker reports to the controller when its layer 2 thread detects many split brains at once.
 import test from "ava"
-import { maxServiceFindings, reportTtlMs } from "../../../../config/cluster-api.ts"
+import { maxServiceProblemsPerReport, speakerReportTtlMs } from "../../../../config/cluster-api.ts"
 import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
 import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
@@ -44,7 +44,7 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
   await speaker.pass(25_000)
   const sofar = reports(speaker).length
   t.true(sofar >= 2, "otherwise the controller would take it for the stale report of a dead node")
-  t.true(sofar <= 1 + reportTtlMs / 15_000)
+  t.true(sofar <= 1 + speakerReportTtlMs / 15_000)
   await speaker.pass(20_000)
   t.deepEqual(reported(speaker), [])
   const sets = reports(speaker).length
@@ -53,7 +53,10 @@ test("a split brain is reported at once, repeatedly while it lasts, and once whe
 })
 
 test("a report is limited in Services, and the omitted count is logged once", async (t) => {
-  const addresses = Array.from({ length: maxServiceFindings + 50 }, (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`)
+  const addresses = Array.from(
+    { length: maxServiceProblemsPerReport + 50 },
+    (_, i) => `192.0.${2 + (i >> 8)}.${i & 255}`,
+  )
   const harness = await speaker({ livenessConfig: wire })
   await harness.change((cluster) => {
     const [pool] = cluster.configuration.pools
@@ -65,11 +68,11 @@ test("a report is limited in Services, and the omitted count is logged once", as
   await harness.pass(60_000)
   await split(harness, ...addresses)
   await harness.pass(12_000)
-  t.is(reported(harness).length, maxServiceFindings)
+  t.is(reported(harness).length, maxServiceProblemsPerReport)
   const fields = harness.lines.map((line) => line.fields).filter(({ event }) => event === "serviceReport")
   t.deepEqual(
     fields.map((each) => [each["reported"], each["omittedCount"]]),
-    [[maxServiceFindings, 50]],
+    [[maxServiceProblemsPerReport, 50]],
   )
 })
 

@@ -1,7 +1,11 @@
 import { parseIp } from "../../../../protocols/ip.ts"
-import type { PacketMessage, PushPullNode, StreamMessage } from "../../../../protocols/memberlist/message.ts"
+import type {
+  GossipUdpMessage,
+  PushPullMemberEntry,
+  GossipTcpMessage,
+} from "../../../../protocols/memberlist/message.ts"
 import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
-import { decodePacket } from "../../../../protocols/memberlist/packet.ts"
+import { decodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
 import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
   type SwimEffect,
@@ -37,10 +41,10 @@ export class Harness {
   timer(timer: string): this {
     return this.put({ kind: "timer", timer })
   }
-  receive(message: PacketMessage, from = { address: "10.0.0.99", port: 7946 }): this {
+  receive(message: GossipUdpMessage, from = { address: "10.0.0.99", port: 7946 }): this {
     return this.put({ kind: "packet", messages: [message], from })
   }
-  request(message: StreamMessage): this {
+  request(message: GossipTcpMessage): this {
     return this.put({ kind: "request", exchange: "in/1", message })
   }
   after(ms: number): this {
@@ -71,9 +75,9 @@ export class Harness {
     return this.effects.filter((effect): effect is Extract<SwimEffect, { kind: K }> => effect.kind === kind)
   }
   /** Returns the sent messages, unwrapped, with their recipients. */
-  sent(): { to: string; messages: readonly PacketMessage[] }[] {
+  sent(): { to: string; messages: readonly GossipUdpMessage[] }[] {
     return this.of("send").map(({ to, payload }) => {
-      const packet = decodePacket(payload, { label: new Uint8Array(), keys: [] })
+      const packet = decodeGossipPacket(payload, { label: new Uint8Array(), keys: [] })
       if (!packet.ok) throw new Error(packet.error.kind)
       return { to: `${to.address}:${to.port}`, messages: packet.value.messages }
     })
@@ -91,7 +95,7 @@ export const hostOf = (name: string): number => 10 + name.charCodeAt(0) - "a".ch
 export const addrOf = (name: string): Uint8Array => Uint8Array.of(10, 0, 0, hostOf(name))
 export const at = (name: string): string => `10.0.0.${hostOf(name)}:7946`
 
-export function aliveAt(node: string, incarnation: number): PacketMessage {
+export function aliveAt(node: string, incarnation: number): GossipUdpMessage {
   return {
     kind: "alive",
     node,
@@ -103,6 +107,6 @@ export function aliveAt(node: string, incarnation: number): PacketMessage {
   }
 }
 
-export function tableEntry(name: string, state = 0, incarnation = 1): PushPullNode {
+export function tableEntry(name: string, state = 0, incarnation = 1): PushPullMemberEntry {
   return { name, addr: addrOf(name), port: 7946, meta: undefined, incarnation, state, vsn: memberlistVersionBytes }
 }

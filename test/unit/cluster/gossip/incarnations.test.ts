@@ -1,6 +1,6 @@
 import test from "ava"
 import { maxIncarnation } from "../../../../cluster/swim/incarnations.ts"
-import type { PushPullNode } from "../../../../protocols/memberlist/message.ts"
+import type { PushPullMemberEntry } from "../../../../protocols/memberlist/message.ts"
 import { at, aliveAt, Harness, tableEntry } from "./harness.ts"
 
 const highest = 0xffff_ffff
@@ -10,7 +10,7 @@ const endpoint = (name: string) => {
   return { address, port: Number(port) }
 }
 /** Replies to the last opened stream. */
-function reply(harness: Harness, ...nodes: readonly PushPullNode[]): Harness {
+function reply(harness: Harness, ...nodes: readonly PushPullMemberEntry[]): Harness {
   const exchange = harness.of("open").at(-1)?.exchange ?? "none is open"
   return harness.put({
     kind: "reply",

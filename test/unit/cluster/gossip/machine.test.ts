@@ -1,9 +1,13 @@
 import test from "ava"
-import { decodeMessage, type PacketMessage, type PushPullNode } from "../../../../protocols/memberlist/message.ts"
+import {
+  decodeGossipUdpMessage,
+  type GossipUdpMessage,
+  type PushPullMemberEntry,
+} from "../../../../protocols/memberlist/message.ts"
 import { memberlistVersionBytes } from "../../../../protocols/memberlist/numbers.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
 import {
-  computeExpectedConfirmations,
+  computeSuspicionConfirmations,
   computePushPullDelayMs,
   computeRemainingSuspicionMs,
   computeRetransmitLimit,
@@ -35,7 +39,7 @@ test("the suspicion timeout matches memberlist", (t) => {
 
 test("the number of confirmations matches memberlist, and is zero with up to three nodes", (t) => {
   t.deepEqual(
-    [1, 2, 3, 4, 5, 100].map((nodes) => computeExpectedConfirmations(swimProfiles.lan, nodes)),
+    [1, 2, 3, 4, 5, 100].map((nodes) => computeSuspicionConfirmations(swimProfiles.lan, nodes)),
     [0, 0, 0, 2, 2, 2],
   )
 })
@@ -65,8 +69,8 @@ function startState(port = 7946): SwimState {
 }
 
 const from = { address: "127.0.0.9", port: 7946 }
-const packet = (incoming: PacketMessage): SwimEvent => ({ kind: "packet", messages: [incoming], from })
-const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): PacketMessage => ({
+const packet = (incoming: GossipUdpMessage): SwimEvent => ({ kind: "packet", messages: [incoming], from })
+const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078")): GossipUdpMessage => ({
   kind: "alive",
   node,
   incarnation,
@@ -75,7 +79,7 @@ const aliveMessage = (node: string, incarnation: number, addr = bytes("7f000078"
   meta: undefined,
   vsn,
 })
-const receive = (state: SwimState, incoming: PacketMessage, nowMs = 0) =>
+const receive = (state: SwimState, incoming: GossipUdpMessage, nowMs = 0) =>
   step(state, packet(incoming), nowMs, fixedRandom(7))
 
 /** Builds a ring of self, p, q, r, s, and x in its recorded state. */
@@ -121,11 +125,11 @@ function entry(state: SwimState, name: string): Entry | null {
 
 const memberEvents = (effects: readonly SwimEffect[]): string[] =>
   effects.flatMap((effect) => (effect.kind === "member-event" ? [`${effect.event}:${effect.node.name}`] : []))
-const queued = (state: SwimState): PacketMessage[] =>
+const queued = (state: SwimState): GossipUdpMessage[] =>
   [...state.queue]
     .sort((a, b) => a.order - b.order)
     .flatMap((broadcast) => {
-      const decoded = decodeMessage(broadcast.bytes)
+      const decoded = decodeGossipUdpMessage(broadcast.bytes)
       return decoded.ok ? [decoded.value] : []
     })
 
@@ -147,7 +151,7 @@ for (const transition of vectors.stateMachine.transitions) {
         message: {
           kind: "push-pull",
           join: false,
-          nodes: [body(incoming.pushPullEntry) as unknown as PushPullNode],
+          nodes: [body(incoming.pushPullEntry) as unknown as PushPullMemberEntry],
           userState: new Uint8Array(),
         },
       }
@@ -178,7 +182,7 @@ for (const { id, ok, remote } of vectors.stateMachine.protocolCheck) {
   test(`versions of a push/pull: ${id}`, (t) => {
     let state = startState()
     for (const name of ["p", "q"]) [state] = receive(state, aliveMessage(name, 1))
-    const unknownNode = { ...(body(remote) as unknown as PushPullNode), addr: bytes("7f000001") }
+    const unknownNode = { ...(body(remote) as unknown as PushPullMemberEntry), addr: bytes("7f000001") }
     const table: SwimEvent = {
       kind: "request",
       exchange: "in/1",

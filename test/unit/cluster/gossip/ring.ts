@@ -1,5 +1,5 @@
 import { parseIp } from "../../../../protocols/ip.ts"
-import { decodePacket, encodePacket } from "../../../../protocols/memberlist/packet.ts"
+import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
 import { swimProfiles, type SwimSettings } from "../../../../cluster/swim/settings.ts"
 import {
   type SwimEffect,
@@ -11,7 +11,7 @@ import {
   type SwimState,
 } from "../../../../cluster/swim/state.ts"
 import { step } from "../../../../cluster/swim/step.ts"
-import type { Member } from "../../../../cluster/messages.ts"
+import type { GossipMember } from "../../../../cluster/messages.ts"
 import { fixedRandom } from "../../../support/gossip/random.ts"
 
 interface Station {
@@ -82,7 +82,7 @@ export class Ring {
   }
 
   /** Returns a member's state as seen by another node. */
-  view(of: string, name: string): Member["state"] | undefined {
+  view(of: string, name: string): GossipMember["state"] | undefined {
     return listMembers(this.station(of).state).find((member) => member.name === name)?.state
   }
 
@@ -158,13 +158,13 @@ export class Ring {
     const to = this.#stationAt(effect.to)
     if (!to || this.#chance() < this.loss || this.deaf(station.name, to.name) || this.parted(station.name, to.name))
       return
-    const wire = encodePacket(effect.payload, {
+    const wire = encodeGossipPacket(effect.payload, {
       label: new Uint8Array(),
       shouldCompress: true,
       hasChecksum: effect.hasChecksum,
     })
     this.#at(this.#delayMs(), to, () => {
-      const packet = decodePacket(wire, { label: new Uint8Array(), keys: [] })
+      const packet = decodeGossipPacket(wire, { label: new Uint8Array(), keys: [] })
       if (!packet.ok || packet.value.errors.length > 0) throw new Error("an own packet does not decode")
       this.#feed(to, { kind: "packet", messages: packet.value.messages, from: station.endpoint })
     })

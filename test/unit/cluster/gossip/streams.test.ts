@@ -1,11 +1,11 @@
 import test from "ava"
 import { randomBytes } from "node:crypto"
-import { inboundStreamLimits } from "../../../../cluster/stream-eviction.ts"
+import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
 import { KnownMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { SwimState } from "../../../../cluster/swim/state.ts"
 import { PeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
-import type { StreamMessage } from "../../../../protocols/memberlist/message.ts"
+import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
 import type { TcpHandlers } from "../../../../supervision/environment.ts"
 import { aliveAt, Harness } from "./harness.ts"
@@ -16,7 +16,7 @@ const member = "10.0.0.2"
 
 /** Tests the stream server alone. Clients are plain objects, so nothing depends on time or sockets. */
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
-  const requests: { exchange: string; message: StreamMessage }[] = []
+  const requests: { exchange: string; message: GossipTcpMessage }[] = []
   const errors: Record<string, number> = {}
   const ring = new KnownMemberAddresses()
   ring.update(machineWith(nodes), true)
@@ -69,7 +69,7 @@ const never = (): never => {
   throw new Error("unexpected call")
 }
 
-const ping: StreamMessage = {
+const ping: GossipTcpMessage = {
   kind: "ping",
   seqNo: 1,
   node: "",
@@ -103,7 +103,7 @@ test("incomplete encrypted frames share one budget and do not block members", (t
     return client
   })
   const open = clients.filter((client) => client.isOpen())
-  t.true(open.length * frameBytes <= inboundStreamLimits.bytes, `${open.length} are open`)
+  t.true(open.length * frameBytes <= inboundGossipStreamLimits.bytes, `${open.length} are open`)
   t.true((errors["streams-too-large"] ?? 0) >= 16)
   early.write(encoded(true).subarray(20))
   t.is(requests.length, 1)
@@ -121,10 +121,10 @@ test("the frame limit follows the size of the ring", (t) => {
 test("idle connections do not block new ones", (t) => {
   const { connect, requests, faults: errors } = server({ nodes: 3, encrypted: false })
   const idle = Array.from({ length: 1000 }, (_, i) => connect(`10.1.${i >> 8}.${i & 255}`))
-  t.is(idle.filter((client) => client.isOpen()).length, inboundStreamLimits.streams)
+  t.is(idle.filter((client) => client.isOpen()).length, inboundGossipStreamLimits.streams)
   connect("10.2.0.1").write(encoded(false))
   t.is(requests.length, 1)
-  t.is(errors["too-many-streams"], 1000 + 1 - inboundStreamLimits.streams)
+  t.is(errors["too-many-streams"], 1000 + 1 - inboundGossipStreamLimits.streams)
 })
 
 test("streams are limited per address, and its oldest is closed first", (t) => {
@@ -133,15 +133,15 @@ test("streams are limited per address, and its oldest is closed first", (t) => {
   const greedy = Array.from({ length: 100 }, () => connect("10.1.0.1"))
   t.deepEqual(
     greedy.map((client) => client.isOpen()),
-    greedy.map((_, i) => i >= 100 - inboundStreamLimits.streamsPerAddress),
+    greedy.map((_, i) => i >= 100 - inboundGossipStreamLimits.streamsPerAddress),
   )
   t.true(other.isOpen())
-  t.is(errors["streams-of-one-address"], 100 - inboundStreamLimits.streamsPerAddress)
+  t.is(errors["streams-of-one-address"], 100 - inboundGossipStreamLimits.streamsPerAddress)
 })
 
 test("unread responses count against the budget", (t) => {
   const { connect, streams, requests, faults: errors } = server({ nodes: 5000, encrypted: false })
-  const answer: StreamMessage = { kind: "user", payload: randomBytes(1 << 20) }
+  const answer: GossipTcpMessage = { kind: "user", payload: randomBytes(1 << 20) }
   const clients = Array.from({ length: 100 }, (_, i) => {
     const client = connect(`10.1.0.${i}`, false)
     client.write(encoded(false))

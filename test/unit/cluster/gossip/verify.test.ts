@@ -1,13 +1,13 @@
 // Tests node meta and member verification with the real actor on simulated machines.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
-import type { GossipCommand, Member, Members, VerifyResult } from "../../../../cluster/messages.ts"
+import type { GossipCommand, GossipMember, GossipMemberList, MemberCheckResult } from "../../../../cluster/messages.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { ip } from "../../../support/announcer/facts.ts"
 import { Harness } from "./harness.ts"
 
@@ -24,20 +24,20 @@ test("node meta round-trips, and foreign data in Meta is tolerated", (t) => {
 })
 
 interface Machine {
-  members: readonly Member[]
-  readonly verified: VerifyResult[]
+  members: readonly GossipMember[]
+  readonly verified: MemberCheckResult[]
   send(command: GossipCommand): void
   verify(name: string, timeoutMs: number, at?: Ip): void
 }
 
 function ring(seed: number, names: readonly string[]) {
-  const sim = simulate(seed)
+  const sim = createSimulator(seed)
   const addresses = names.map((_, i) => `10.0.0.${i + 1}`)
   const machines = new Map<string, Machine>()
   for (const [i, name] of names.entries()) {
     const address = addresses[i] ?? ""
-    const system = startSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
-    const verified: VerifyResult[] = []
+    const system = startActorSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
+    const verified: MemberCheckResult[] = []
     const machine: Machine = {
       members: [],
       verified,
@@ -47,12 +47,16 @@ function ring(seed: number, names: readonly string[]) {
           kind: "verify",
           name: other,
           timeoutMs,
-          replyTo: createActorRef<VerifyResult>("/owner"),
+          replyTo: createActorRef<MemberCheckResult>("/owner"),
           ...(at && { at: { address: at, port: 7946 } }),
         }),
     }
     machines.set(name, machine)
-    const owner: Actor<null, null, Members | VerifyResult | { kind: "started"; gossip: ActorRef<GossipCommand> }> = {
+    const owner: Actor<
+      null,
+      null,
+      GossipMemberList | MemberCheckResult | { kind: "started"; gossip: ActorRef<GossipCommand> }
+    > = {
       kind: "owner",
       start(_, context) {
         context.spawn({

@@ -1,31 +1,35 @@
 // Tests the witness actor on virtual time: its claims, its conflicts, and that nothing blocks on it.
 import test from "ava"
-import { findConflictingClaim } from "../../../../cluster/witness/claims.ts"
-import type { WitnessClaim, WitnessCommand, WitnessReport } from "../../../../cluster/witness/messages.ts"
-import { type WitnessMessage, witnessActor } from "../../../../cluster/witness/witness.ts"
+import { findConflictingAddressClaim } from "../../../../cluster/witness/claims.ts"
+import type {
+  SplitBrainWitnessClaim,
+  SplitBrainWitnessCommand,
+  SplitBrainWitnessReport,
+} from "../../../../cluster/witness/messages.ts"
+import { type SplitBrainWitnessMessage, splitBrainWitnessActor } from "../../../../cluster/witness/witness.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
-import { simulate } from "../../../../supervision/simulator/environment.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
+import { createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { MemoryWitness } from "../../../support/witness/memory-store.ts"
 
 const web = "192.0.2.10"
 
 async function witnesses(...names: readonly string[]) {
-  const sim = simulate(1)
+  const sim = createSimulator(1)
   const memory = new MemoryWitness(() => sim.nowMs())
   const lines: string[] = []
   const nodes = new Map(
     names.map((name) => {
       const record = (message: string) => void lines.push(`${name}: ${message}`)
       const log: Log = { debug() {}, info: record, warn: record, error: record }
-      const system = startSystem({ name, environment: sim.environment(name), log })
-      const reports: WitnessReport[] = []
-      const owner: Actor<null, null, WitnessReport | { readonly kind: "started" }> = {
+      const system = startActorSystem({ name, environment: sim.environment(name), log })
+      const reports: SplitBrainWitnessReport[] = []
+      const owner: Actor<null, null, SplitBrainWitnessReport | { readonly kind: "started" }> = {
         kind: "owner",
         start(_, context) {
           context.spawn({
             id: "witness",
-            actor: witnessActor,
+            actor: splitBrainWitnessActor,
             config: { nodeName: name, store: memory.store() },
             started: () => ({ kind: "started" }),
           })
@@ -34,7 +38,7 @@ async function witnesses(...names: readonly string[]) {
         receive(state, message, context) {
           if (message.kind === "witness-report") reports.push(message)
           else
-            context.send(createActorRef<WitnessCommand>("/owner/witness"), {
+            context.send(createActorRef<SplitBrainWitnessCommand>("/owner/witness"), {
               kind: "subscribe",
               subscriber: context.self,
             })
@@ -42,7 +46,8 @@ async function witnesses(...names: readonly string[]) {
         },
       }
       system.spawn({ id: "owner", actor: owner, config: null })
-      const send = (message: WitnessMessage) => system.send(createActorRef<WitnessMessage>("/owner/witness"), message)
+      const send = (message: SplitBrainWitnessMessage) =>
+        system.send(createActorRef<SplitBrainWitnessMessage>("/owner/witness"), message)
       return [
         name,
         {
@@ -191,7 +196,7 @@ test("addresses beyond the claim limit are not claimed", async (t) => {
   t.like(node("alpha").last(), { up: true, claims: 4096, unclaimed: 904 })
 })
 
-const claim = (over: Partial<WitnessClaim>): WitnessClaim => ({
+const claim = (over: Partial<SplitBrainWitnessClaim>): SplitBrainWitnessClaim => ({
   node: "alpha",
   macs: [],
   epoch: 1,
@@ -201,7 +206,7 @@ const claim = (over: Partial<WitnessClaim>): WitnessClaim => ({
 })
 test("a conflict needs both claims renewed for three seconds of overlap, and names the highest epoch", (t) => {
   const own = claim({})
-  const rows: readonly (readonly [Partial<WitnessClaim>, boolean])[] = [
+  const rows: readonly (readonly [Partial<SplitBrainWitnessClaim>, boolean])[] = [
     [{ sinceMs: 7000 }, true],
     [{ sinceMs: 7001 }, false],
     [{ sinceMs: -90_000, renewedMs: 2999 }, false],
@@ -209,10 +214,14 @@ test("a conflict needs both claims renewed for three seconds of overlap, and nam
   ]
   for (const [over, split] of rows) {
     const other = claim({ node: "bravo", ...over })
-    t.is(findConflictingClaim({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
+    t.is(findConflictingAddressClaim({ own, others: [other] }) !== undefined, split, JSON.stringify(over))
   }
   const [older, newer] = [claim({ node: "bravo", epoch: 2 }), claim({ node: "charlie", epoch: 3 })]
-  t.is(findConflictingClaim({ own, others: [older, newer] }), newer)
-  t.is(findConflictingClaim({ own, others: [] }), undefined)
-  t.is(findConflictingClaim({ others: [claim({ sinceMs: 9999 })] })?.node, "alpha", "an observer sees it at once")
+  t.is(findConflictingAddressClaim({ own, others: [older, newer] }), newer)
+  t.is(findConflictingAddressClaim({ own, others: [] }), undefined)
+  t.is(
+    findConflictingAddressClaim({ others: [claim({ sinceMs: 9999 })] })?.node,
+    "alpha",
+    "an observer sees it at once",
+  )
 })

@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { validateTypes, validateSchema } from "../../../../config/resources/check.ts"
+import { validateSchemaTypes, validateSchema } from "../../../../config/resources/check.ts"
 import {
   enumField,
   booleanField,
@@ -54,7 +54,7 @@ for (const [schema, value, rule] of [
 ] as const satisfies readonly (readonly [TypedSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
-    t.false(validateTypes<unknown>(schema, value, "spec").ok)
+    t.false(validateSchemaTypes<unknown>(schema, value, "spec").ok)
   })
 
 for (const [schema, good, bad, rule] of [
@@ -72,7 +72,7 @@ for (const [schema, good, bad, rule] of [
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
     t.deepEqual(against(schema, bad), [`spec ${rule}`])
-    t.true(validateTypes<unknown>(schema, bad, "spec").ok)
+    t.true(validateSchemaTypes<unknown>(schema, bad, "spec").ok)
   })
 
 test("validation never throws, and is idempotent", (t) => {

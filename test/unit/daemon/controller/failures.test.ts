@@ -5,18 +5,18 @@ import test, { type ExecutionContext } from "ava"
 import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allocator/messages.ts"
 import { controllerActor } from "../../../../actors/controller.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { loadCluster } from "../../../../kubernetes/client/load.ts"
+import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
-import { startEmbeddedApi } from "../../../../api-server/index.ts"
+import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
 async function start(t: ExecutionContext, time: ClientClock = systemClock) {
-  const server = await startEmbeddedApi({ listen: [{}], definitions: customResourceDefinitions })
+  const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-failures-"))
@@ -30,11 +30,11 @@ async function start(t: ExecutionContext, time: ClientClock = systemClock) {
       "current-context": "x",
     }),
   )
-  const cluster = await loadCluster({ kubeconfig, time })
+  const cluster = await loadApiServerClient({ kubeconfig, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
   const api = createClusterApi(cluster.value, { namespace, log, time })
-  const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()

@@ -8,7 +8,7 @@ import { FreeAddressIndex } from "../../../../decisions/allocation/free-space.ts
 import {
   parseRequestedAddresses,
   getRequestedPool,
-  getSharingConstraints,
+  getAddressSharingConstraints,
 } from "../../../../decisions/allocation/request.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { parseIp } from "../../../../protocols/ip.ts"
@@ -130,7 +130,7 @@ function keepable(facts: ServiceFacts, naive: ReferenceTable): boolean {
     facts.type === "LoadBalancer" &&
     owner !== undefined &&
     checkPoolAccess(owner, facts) === undefined &&
-    addresses.every((ip) => naive.may(getSharingConstraints(facts), ip)) &&
+    addresses.every((ip) => naive.may(getAddressSharingConstraints(facts), ip)) &&
     (addresses.length === wanted || (wanted === 2 && prefersDualStack(facts))) &&
     (wanted === 2 || addresses[0]?.includes(":") === facts.clusterIPs[0]?.includes(":")) &&
     ["", owner.name].includes(getRequestedPool(facts)) &&

@@ -4,7 +4,7 @@ import { AllocationTable } from "../../../../decisions/allocation/allocation-tab
 import {
   addressAssignedConditionType,
   needsConditionWrite,
-  findAssignmentRule,
+  findPoolAssignmentRule,
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
@@ -162,7 +162,7 @@ test("the condition names the rule that chose the pool", (t) => {
       const assigned = reasons.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)
-      return pool !== undefined && findAssignmentRule(web, pool) === rules[assigned.method]
+      return pool !== undefined && findPoolAssignmentRule(web, pool) === rules[assigned.method]
     }),
   )
   t.pass()

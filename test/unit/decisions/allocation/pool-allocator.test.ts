@@ -1,8 +1,8 @@
 import test from "ava"
-import { type SharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
+import { type AddressSharingConstraints, PoolAllocator } from "../../../../decisions/allocation/pool-allocator.ts"
 import { describeAllocationRefusal } from "../../../../decisions/allocation/reasons.ts"
 import type { IPAddressPoolSpec } from "../../../../config/facts.ts"
-import type { Family, Ip } from "../../../../protocols/ip.ts"
+import type { IpFamily, Ip } from "../../../../protocols/ip.ts"
 import { poolsOf } from "../../../support/pools.ts"
 
 const allocatorFor = (spec: IPAddressPoolSpec): PoolAllocator => {
@@ -10,18 +10,18 @@ const allocatorFor = (spec: IPAddressPoolSpec): PoolAllocator => {
   if (pool === undefined) throw new Error("no pool")
   return new PoolAllocator(pool)
 }
-const terms = (key: string, more: Partial<SharingConstraints> = {}): SharingConstraints => ({
+const terms = (key: string, more: Partial<AddressSharingConstraints> = {}): AddressSharingConstraints => ({
   key,
   ports: ["TCP/80"],
   sharing: "",
   backend: "",
   ...more,
 })
-const take = (table: PoolAllocator, c: SharingConstraints, ...families: Family[]): string => {
+const take = (table: PoolAllocator, c: AddressSharingConstraints, ...families: IpFamily[]): string => {
   const answer = table.take(c, families.length > 0 ? families : ["ipv4"])
   return answer.ok ? answer.value.join(" ") : describeAllocationRefusal(answer.error)
 }
-const assign = (table: PoolAllocator, c: SharingConstraints, ...addresses: string[]): string => {
+const assign = (table: PoolAllocator, c: AddressSharingConstraints, ...addresses: string[]): string => {
   const answer = table.assign(c, addresses as Ip[])
   return answer.ok ? answer.value.join(" ") : describeAllocationRefusal(answer.error)
 }

@@ -1,5 +1,5 @@
 import test from "ava"
-import { type BgpReason, decideBgp, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
+import { type BgpReason, decideBgpAnnouncement, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
@@ -16,7 +16,7 @@ interface Case {
 }
 
 function decide(input: Case) {
-  return decideBgp(
+  return decideBgpAnnouncement(
     service(input.service),
     (input.ips ?? ["192.0.2.10"]).map(ip),
     pool({ bgpAdvertisements: input.advertisements ?? [bgp()] }, ...(input.blocks ?? [])),

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
-import { decideLayer2, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
+import { decideLayer2Announcement, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/facts.ts"
@@ -16,7 +16,13 @@ interface Case {
 
 /** 192.0.2.10 is led by charlie, then bravo, then alpha. This node is charlie unless the case says otherwise. */
 function decide({ service: facts = {}, advertisements = [l2()], endpoints: there, around = {} }: Case) {
-  return decideLayer2(service(facts), [ip("192.0.2.10")], advertisements, there ?? endpoints("alpha"), view(around))
+  return decideLayer2Announcement(
+    service(facts),
+    [ip("192.0.2.10")],
+    advertisements,
+    there ?? endpoints("alpha"),
+    view(around),
+  )
 }
 
 const withheld = (reason: string) => ({ kind: "withhold", reason })
@@ -379,7 +385,7 @@ test("speakers with the same facts elect exactly one leader, or none without can
           l2({ name: `ad-${i}`, nodes: new Set(nodes), scores: new Map(Object.entries(scores)), serviceSelectors }),
         )
         const verdicts = alive.map((nodeName) =>
-          decideLayer2(
+          decideLayer2Announcement(
             service({ labels: { app: "web" }, externalTrafficPolicy: local ? "Local" : "Cluster" }),
             [ip(`192.0.2.${last}`)],
             advertisements,

@@ -1,11 +1,11 @@
 // Tests the leader and the reasons under each election policy.
 import test from "ava"
-import { decideLayer2 } from "../../../../decisions/announcement/layer2.ts"
+import { decideLayer2Announcement } from "../../../../decisions/announcement/layer2.ts"
 import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
 import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
-import { decideService } from "../../../../decisions/announcement/service.ts"
-import { type ElectionFacts, buildElectionFacts } from "../../../../decisions/announcement/policies.ts"
-import { emptySpreadAssignment, type SpreadAssignment } from "../../../../decisions/announcement/spread.ts"
+import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
+import { type ElectionPolicyInputs, buildElectionPolicyInputs } from "../../../../decisions/announcement/policies.ts"
+import { emptySpreadPolicyAssignment, type SpreadPolicyAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { hashAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
@@ -21,9 +21,9 @@ const web6 = ip("2001:db8::5")
 type AdvertisedMeta = Partial<Pick<NodeMeta, "subnets" | "claims">>
 const on = (
   metas: Readonly<Record<string, AdvertisedMeta>>,
-  spread: SpreadAssignment = emptySpreadAssignment,
-): ElectionFacts =>
-  buildElectionFacts(
+  spread: SpreadPolicyAssignment = emptySpreadPolicyAssignment,
+): ElectionPolicyInputs =>
+  buildElectionPolicyInputs(
     new Map(
       ["alpha", "bravo", "charlie"].map(
         (name) => [name, { version: 2, macs: [], claims: [], ...metas[name] }] as const,
@@ -37,7 +37,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
   claims: [{ address: hashAddress(address), epoch }],
 })
-const spread = (...order: readonly string[]): SpreadAssignment => ({
+const spread = (...order: readonly string[]): SpreadPolicyAssignment => ({
   orders: new Map([[web, order]]),
   shares: new Map([[order[0] ?? "", 3]]),
 })
@@ -45,14 +45,14 @@ const withPolicies = (...election: readonly ElectionPolicy[]) => l2({ election }
 
 interface Case {
   readonly advertisements?: readonly L2Advertisement[]
-  readonly facts?: ElectionFacts
+  readonly facts?: ElectionPolicyInputs
   readonly around?: Partial<ClusterView>
   readonly ips?: readonly [Ip, ...Ip[]]
 }
 
 function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Case) {
   const surround = view(omitUndefined({ election: facts, ...around }))
-  const { reasons } = decideLayer2(service(), ips, advertisements, endpoints("alpha"), surround)
+  const { reasons } = decideLayer2Announcement(service(), ips, advertisements, endpoints("alpha"), surround)
   const election = reasons.find((reason) => reason.rule === "election")
   return {
     order: election?.candidates.map(({ node }) => node) ?? [],
@@ -231,7 +231,7 @@ test("the reasons of a decision record the effect of each policy", (t) => {
 })
 
 function standing(
-  election: ElectionFacts,
+  election: ElectionPolicyInputs,
   speakers: readonly string[],
   nodeName: string,
   around: Partial<ClusterView> = {},
@@ -248,7 +248,7 @@ function standing(
     election,
     ...around,
   })
-  const { decision } = decideService(facts, endpoints("alpha"), surround)
+  const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), surround)
   if (decision.kind !== "considered") throw new Error(decision.kind)
   return computeFailoverRank(facts, decision, advertisements, endpoints("alpha"), surround)
 }

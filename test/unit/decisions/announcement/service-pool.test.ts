@@ -1,11 +1,11 @@
 import test from "ava"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Pool, ConfigurationSnapshot } from "../../../../config/snapshot.ts"
-import { decideService } from "../../../../decisions/announcement/service.ts"
+import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { bgp, endpoints, ip, l2, node, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 import { l2Named, nothing, poolNamed } from "../../../support/configuration.ts"
 import { findServicePool } from "../../../../decisions/announcement/service-pool.ts"
-import { usesProtocol } from "../../../../diagnosis/text.ts"
+import { isAddressAnnouncedBy } from "../../../../diagnosis/text.ts"
 
 const names = ["alpha", "bravo", "charlie"]
 const pair = ["192.0.2.10", "2001:db8::5"]
@@ -14,7 +14,7 @@ const twoPools = (four: Partial<Pool>, six: Partial<Pool>) =>
 
 function decideOn(nodeName: string, configuration: ConfigurationSnapshot, addresses = pair) {
   const facts = service({ ingress: addresses.map((address) => ({ ip: address })) })
-  const { decision } = decideService(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
+  const { decision } = decideServiceAnnouncement(facts, endpoints("alpha"), view({ nodeName, snapshot: configuration }))
   if (decision.kind !== "considered") throw new Error(decision.kind)
   return decision
 }
@@ -55,6 +55,6 @@ test("diagnose checks each address from two pools with the protocol of its pool"
     {},
   )
   const checked = (protocol: "layer2" | "bgp") =>
-    pair.filter((one) => combined && usesProtocol({ pool: combined }, one, protocol))
+    pair.filter((one) => combined && isAddressAnnouncedBy({ pool: combined }, one, protocol))
   t.deepEqual([checked("layer2"), checked("bgp")], [["192.0.2.10"], ["2001:db8::5"]])
 })

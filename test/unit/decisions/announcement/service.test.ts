@@ -1,6 +1,10 @@
 import test from "ava"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { decideService, describeServiceReason, type ServiceReason } from "../../../../decisions/announcement/service.ts"
+import {
+  decideServiceAnnouncement,
+  describeCommonAnnouncementReason,
+  type CommonAnnouncementReason,
+} from "../../../../decisions/announcement/service.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { bgp, endpoints, l2, pool, service, snapshot, view } from "../../../support/announcer/facts.ts"
 
@@ -16,7 +20,7 @@ const table: readonly (readonly [
   Partial<ServiceFacts> | undefined,
   Partial<ClusterView>,
   object,
-  ServiceReason["rule"],
+  CommonAnnouncementReason["rule"],
 ])[] = [
   ["deleted", undefined, {}, stopped("serviceDeleted"), "deleted"],
   ["deleted, and we have a class", undefined, { loadBalancerClass: "ours" }, stopped("serviceDeleted"), "deleted"],
@@ -46,18 +50,18 @@ const table: readonly (readonly [
 
 for (const [name, facts, around, decision, rule] of table) {
   test(name, (t) => {
-    const verdict = decideService(facts && service(facts), endpoints("alpha"), view(around))
+    const verdict = decideServiceAnnouncement(facts && service(facts), endpoints("alpha"), view(around))
     t.deepEqual(verdict.decision as object, decision)
     t.deepEqual(
       verdict.reasons.map(({ rule }) => rule),
       [rule],
     )
-    for (const reason of verdict.reasons) t.regex(describeServiceReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeCommonAnnouncementReason(reason), /^\S.*\S$/)
   })
 }
 
 test("both protocols are evaluated, in the order of the addresses in the status", (t) => {
-  const verdict = decideService(
+  const verdict = decideServiceAnnouncement(
     service(ingress("2001:DB8::5", "192.0.2.10")),
     endpoints("alpha"),
     view({ nodeName: "alpha" }),
@@ -71,7 +75,7 @@ test("both protocols are evaluated, in the order of the addresses in the status"
 })
 
 test("a Service with the speaker's class is managed", (t) => {
-  const verdict = decideService(
+  const verdict = decideServiceAnnouncement(
     service({ loadBalancerClass: "ours" }),
     endpoints("alpha"),
     view({ loadBalancerClass: "ours" }),
@@ -86,7 +90,7 @@ test("the first pool in name order that contains all addresses counts", (t) => {
       pool({ name: "b", bgpAdvertisements: [bgp()] }, "192.0.2.0/28", "192.0.2.16/28"),
     ),
   })
-  const verdict = decideService(service(ingress("192.0.2.10", "192.0.2.20")), endpoints("alpha"), around)
+  const verdict = decideServiceAnnouncement(service(ingress("192.0.2.10", "192.0.2.20")), endpoints("alpha"), around)
   if (verdict.decision.kind !== "considered") return t.fail(verdict.decision.kind)
   t.is(verdict.decision.pool, "b")
   t.deepEqual(verdict.decision.layer2.decision, { kind: "withhold", reason: "noMatchingAdvertisement" })

@@ -1,9 +1,9 @@
 import test from "ava"
-import type { ServiceDecision } from "../../../../decisions/announcement/service.ts"
+import type { AnnouncementDecision } from "../../../../decisions/announcement/service.ts"
 import {
-  type Announcement,
-  applyDecision,
-  type AnnouncementStep,
+  type ServiceAnnouncement,
+  applyAnnouncementDecision,
+  type AnnouncementChangeEvent,
 } from "../../../../decisions/announcement/transition.ts"
 import type { WithdrawalReason } from "../../../../decisions/announcement/withdrawal.ts"
 import { ip } from "../../../support/announcer/facts.ts"
@@ -12,7 +12,10 @@ const route = (prefix: string) => ({ prefix, localPref: 0, communities: [], peer
 const routes = [route("192.0.2.10/32")]
 const everywhere = { interfaces: "all", interfacesMissing: false } as const
 const nowhere = { interfaces: ["eth7"], interfacesMissing: true } as const
-const held = (protocols: Pick<Announcement, "bgp" | "layer2">, ...ips: readonly string[]): Announcement => ({
+const held = (
+  protocols: Pick<ServiceAnnouncement, "bgp" | "layer2">,
+  ...ips: readonly string[]
+): ServiceAnnouncement => ({
   pool: "first",
   ips: (ips.length === 0 ? ["192.0.2.10"] : ips).map(ip),
   ...protocols,
@@ -20,11 +23,11 @@ const held = (protocols: Pick<Announcement, "bgp" | "layer2">, ...ips: readonly 
 
 interface Wanted {
   readonly bgp: WithdrawalReason | { readonly routes: typeof routes }
-  readonly layer2: WithdrawalReason | "undecided" | (Announcement["layer2"] & {})
+  readonly layer2: WithdrawalReason | "undecided" | (ServiceAnnouncement["layer2"] & {})
   readonly ips?: readonly string[]
 }
 
-function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecision {
+function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): AnnouncementDecision {
   return {
     kind: "considered",
     pool: "first",
@@ -45,7 +48,7 @@ function considered({ bgp, layer2, ips = ["192.0.2.10"] }: Wanted): ServiceDecis
   }
 }
 
-const summarize = (steps: readonly AnnouncementStep[]) =>
+const summarize = (steps: readonly AnnouncementChangeEvent[]) =>
   steps.map((step) => {
     switch (step.kind) {
       case "announced":
@@ -60,10 +63,10 @@ const summarize = (steps: readonly AnnouncementStep[]) =>
 const both = held({ bgp: { routes }, layer2: everywhere })
 const table: readonly (readonly [
   string,
-  Announcement | undefined,
-  ServiceDecision,
+  ServiceAnnouncement | undefined,
+  AnnouncementDecision,
   readonly string[],
-  Announcement | undefined,
+  ServiceAnnouncement | undefined,
 ])[] = [
   ["nothing to nothing", undefined, considered({ bgp: "notOwner", layer2: "notOwner" }), [], undefined],
   [
@@ -139,7 +142,7 @@ const table: readonly (readonly [
 
 for (const [name, before, decision, steps, after] of table) {
   test(name, (t) => {
-    const moved = applyDecision(before, decision)
+    const moved = applyAnnouncementDecision(before, decision)
     t.deepEqual(summarize(moved.steps), [...steps])
     t.deepEqual(moved.after, after)
   })
@@ -147,7 +150,10 @@ for (const [name, before, decision, steps, after] of table) {
 
 test("the same announcement is the same object", (t) => {
   t.is(
-    applyDecision(both, considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } })).after,
+    applyAnnouncementDecision(
+      both,
+      considered({ bgp: { routes: [route("192.0.2.10/32")] }, layer2: { ...everywhere } }),
+    ).after,
     both,
   )
 })

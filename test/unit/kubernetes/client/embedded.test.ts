@@ -1,12 +1,12 @@
 import test, { type ExecutionContext } from "ava"
 import { writeFileSync } from "node:fs"
 import path from "node:path"
-import type { WatchSelection } from "../../../../config/cluster-api.ts"
+import type { WatchedResourceSelection } from "../../../../config/cluster-api.ts"
 import type { ConfigurationFacts, ServiceFacts } from "../../../../config/facts.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import { loadCluster } from "../../../../kubernetes/client/load.ts"
-import { type EmbeddedApiOptions, startEmbeddedApi } from "../../../../api-server/index.ts"
+import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
+import { type EmbeddedApiServerOptions, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 import {
@@ -18,8 +18,8 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 /** Runs the real client against the embedded API server. */
-async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}) {
-  const server = await startEmbeddedApi({
+async function start(t: ExecutionContext, more: Partial<EmbeddedApiServerOptions> = {}) {
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,
@@ -29,7 +29,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(server.url))
   const time = accelerated(20)
-  const cluster = await loadCluster({ kubeconfig: file, time })
+  const cluster = await loadApiServerClient({ kubeconfig: file, time })
   if (!cluster.ok) throw new Error(cluster.error)
   const log = memoryLog()
   const api = createClusterApi(cluster.value, { namespace: "metallb-system", log, time })
@@ -41,7 +41,7 @@ async function start(t: ExecutionContext, more: Partial<EmbeddedApiOptions> = {}
   })
   const services = new Map<string, ServiceFacts>()
   let configuration: ConfigurationFacts | undefined
-  const watch = (wanted: WatchSelection) =>
+  const watch = (wanted: WatchedResourceSelection) =>
     new Promise<void>((synced) => {
       api.watch(wanted, {
         service(key, facts) {

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { ServiceEvent } from "../../../../config/cluster-api.ts"
+import type { KubernetesServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { ClientClock } from "../../../../kubernetes/client/time.ts"
@@ -12,7 +12,7 @@ import {
   until,
 } from "../../../support/kubernetes/client/fake-api.ts"
 
-const event = (more: Partial<ServiceEvent> = {}): ServiceEvent => ({
+const event = (more: Partial<KubernetesServiceEvent> = {}): KubernetesServiceEvent => ({
   key: "shop/web",
   uid: "u1",
   type: "Normal",

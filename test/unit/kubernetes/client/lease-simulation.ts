@@ -1,4 +1,4 @@
-import type { ApiRequest, Cluster } from "../../../../kubernetes/client/cluster.ts"
+import type { ApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import type { ClientClock } from "../../../../kubernetes/client/time.ts"
@@ -130,7 +130,7 @@ export class Machine implements ClientClock {
     }
   }
 
-  readonly cluster: Pick<Cluster, "request"> = {
+  readonly cluster: Pick<ApiServerClient, "request"> = {
     request: (request) =>
       new Promise((resolve) => {
         const simulation = this.#simulation

@@ -3,7 +3,7 @@ import fc from "fast-check"
 import { err } from "../../../../common/result.ts"
 import { toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
-import { type Election, startLeaderElection, type ElectionOptions } from "../../../../kubernetes/client/lease.ts"
+import { type Election, startLeaderElection, type LeaderElectionOptions } from "../../../../kubernetes/client/lease.ts"
 import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
@@ -255,7 +255,7 @@ test("a stopped election leaves no timer that keeps the process alive", async (t
 
 test("invalid options are rejected with a message", (t) => {
   const simulation = new LeaseSimulation(1)
-  const errorOf = (more: Partial<ElectionOptions>) => {
+  const errorOf = (more: Partial<LeaderElectionOptions>) => {
     const options = { ...lease, identity: "a", ...more }
     const result = startLeaderElection(
       simulation.machine().cluster,

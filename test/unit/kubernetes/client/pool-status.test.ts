@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import fc from "fast-check"
 import type { Socket } from "node:net"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { stringifyExactJson, parseExactJson } from "../../../../common/exact-json.ts"
+import { stringifyLosslessJson, tryParseLosslessJson } from "../../../../common/exact-json.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import {
@@ -136,13 +136,14 @@ test("integers survive a JSON round trip exactly", (t) => {
       fc.string(),
       (whole, real, text) => {
         const small = whole >= -(2n ** 53n) + 1n && whole <= 2n ** 53n - 1n
-        const back = parseExactJson(stringifyExactJson({ whole, text, list: [whole] }))
+        const back = tryParseLosslessJson(stringifyLosslessJson({ whole, text, list: [whole] }))
         const expected = small ? Number(whole) : whole
         t.deepEqual(back, { whole: expected, text, list: [expected] })
-        if (Number.isFinite(real) && !Number.isInteger(real)) t.is(parseExactJson(stringifyExactJson(real)), real)
+        if (Number.isFinite(real) && !Number.isInteger(real))
+          t.is(tryParseLosslessJson(stringifyLosslessJson(real)), real)
       },
     ),
   )
-  t.is(parseExactJson("{"), undefined)
-  t.is(parseExactJson("1e400"), Infinity)
+  t.is(tryParseLosslessJson("{"), undefined)
+  t.is(tryParseLosslessJson("1e400"), Infinity)
 })

@@ -2,7 +2,7 @@ import test from "ava"
 import type { DesiredServiceStatuses } from "../../../../config/cluster-api.ts"
 import type { ServiceKey } from "../../../../config/facts.ts"
 import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
-import type { EmbeddedApi, KubeObject } from "../../../../api-server/index.ts"
+import type { EmbeddedApiServer, KubeObject } from "../../../../api-server/index.ts"
 import { custom, customPath, embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { until } from "../../../support/kubernetes/client/fake-api.ts"
 
@@ -13,7 +13,7 @@ const desired = (
 ): DesiredServiceStatuses => ({ kind, nodeName, services: new Map(Object.entries(services)) })
 
 /** Formats each object as `shop/web@node-1 eth0,eth1`, sorted. */
-const summarize = (server: EmbeddedApi, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
+const summarize = (server: EmbeddedApiServer, kind = "ServiceL2Status") => custom(server, kind).map(describe).sort()
 
 function describe(object: KubeObject): string {
   const { node, serviceNamespace, serviceName, interfaces, peers } = getObjectAt(object, "status")
@@ -22,7 +22,7 @@ function describe(object: KubeObject): string {
   )
   return `${String(serviceNamespace)}/${String(serviceName)}@${String(node)} ${list.join()}`
 }
-const show = (server: EmbeddedApi, kind?: string) => summarize(server, kind).join("; ")
+const show = (server: EmbeddedApiServer, kind?: string) => summarize(server, kind).join("; ")
 
 test("layer 2: one object has labels, owner and a sorted status, is updated in place, and is deleted on withdrawal", async (t) => {
   const { server, client, pod } = await embeddedCluster(t)

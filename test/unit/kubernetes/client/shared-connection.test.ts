@@ -4,7 +4,7 @@ import { once } from "node:events"
 import type { Http2ServerResponse } from "node:http2"
 import net, { type AddressInfo, type Socket } from "node:net"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import type { Cluster } from "../../../../kubernetes/client/cluster.ts"
+import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
@@ -25,10 +25,10 @@ const withoutHedging: ClientClock = {
 const trusting = (cert: string) => ({
   cluster: { "certificate-authority-data": Buffer.from(cert).toString("base64") },
 })
-const list = (cluster: Cluster, signal?: AbortSignal) =>
+const list = (cluster: ApiServerClient, signal?: AbortSignal) =>
   cluster.request(omitUndefined({ verb: "list", path: "/api/v1/services", resource: "services", signal }))
 
-const watch = (cluster: Cluster) =>
+const watch = (cluster: ApiServerClient) =>
   cluster.open({ verb: "watch", path: "/api/v1/services", resource: "services", query: { watch: true } })
 
 test("watches and requests at the same time share one connection", async (t) => {

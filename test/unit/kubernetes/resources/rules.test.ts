@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { type EmbeddedApi, startEmbeddedApi } from "../../../../api-server/index.ts"
+import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
 
@@ -8,8 +8,8 @@ import { customResourceDefinitions } from "../../../../kubernetes/resources/defi
 const namespace = "metallb-system"
 const kinds = new Map(customResourceDefinitions.map(({ spec }) => [spec.names.kind, spec.names.plural]))
 
-async function serverOf(t: ExecutionContext): Promise<EmbeddedApi> {
-  const server = await startEmbeddedApi({
+async function serverOf(t: ExecutionContext): Promise<EmbeddedApiServer> {
+  const server = await startEmbeddedApiServer({
     listen: [{}],
     definitions: customResourceDefinitions,
     conversions: convertersByCrdName,
@@ -32,7 +32,7 @@ interface Answer {
 }
 
 async function send(
-  server: EmbeddedApi,
+  server: EmbeddedApiServer,
   method: string,
   kind: string,
   version: string,

@@ -3,7 +3,7 @@ import test from "ava"
 import { parseAllDocuments } from "yaml"
 import { asArray, getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { caBundleTargets } from "../../../../kubernetes/certificates/inject.ts"
-import { webhookRules } from "../../../../kubernetes/webhooks/rules.ts"
+import { validatingWebhookRules } from "../../../../kubernetes/webhooks/rules.ts"
 import { embeddedCluster } from "../../../support/kubernetes/client/embedded-cluster.ts"
 
 const file = new URL("../../../../deploy/webhooks.yaml", import.meta.url)
@@ -22,7 +22,7 @@ test("deploy/webhooks.yaml matches the served webhooks", (t) => {
       operations: rule?.["operations"],
     }
   })
-  const answered = webhookRules.map(({ name, path, version, resource, operations }) => ({
+  const answered = validatingWebhookRules.map(({ name, path, version, resource, operations }) => ({
     name,
     path,
     groups: ["metallb.io"],

@@ -1,12 +1,16 @@
 import test from "ava"
 import type { ConfigurationFacts, ResourceFacts } from "../../../../config/facts.ts"
-import { prepareReview, type ReviewRequest, reviewAdmission } from "../../../../kubernetes/webhooks/review.ts"
+import {
+  prepareAdmissionReview,
+  type WebhookValidationRequest,
+  reviewAdmission,
+} from "../../../../kubernetes/webhooks/review.ts"
 import type { ConfigurationKind } from "../../../../config/validation-error.ts"
-import type { Operation } from "../../../../kubernetes/webhooks/rules.ts"
+import type { AdmissionOperation } from "../../../../kubernetes/webhooks/rules.ts"
 import { bgpNamed, communityNamed, l2Named, node, peerNamed, poolNamed } from "../../../support/configuration.ts"
 
 const installNamespace = "metallb-system"
-const operations: readonly Operation[] = ["CREATE", "UPDATE", "DELETE"]
+const operations: readonly AdmissionOperation[] = ["CREATE", "UPDATE", "DELETE"]
 const kinds: readonly ConfigurationKind[] = [
   "IPAddressPool",
   "L2Advertisement",
@@ -18,13 +22,13 @@ const kinds: readonly ConfigurationKind[] = [
 
 const request = (
   kind: ConfigurationKind,
-  operation: Operation,
+  operation: AdmissionOperation,
   object: ResourceFacts<unknown>,
   namespace = installNamespace,
-): ReviewRequest => ({ kind, operation, namespace, object: object as ResourceFacts })
+): WebhookValidationRequest => ({ kind, operation, namespace, object: object as ResourceFacts })
 const plain = (name = "x") => poolNamed(name, { addresses: [] })
 
-const needed: Readonly<Record<ConfigurationKind, Readonly<Record<Operation, readonly string[]>>>> = {
+const needed: Readonly<Record<ConfigurationKind, Readonly<Record<AdmissionOperation, readonly string[]>>>> = {
   IPAddressPool: { CREATE: ["pools"], UPDATE: ["pools"], DELETE: [] },
   L2Advertisement: { CREATE: ["l2Advertisements", "pools"], UPDATE: ["l2Advertisements", "pools"], DELETE: [] },
   BGPAdvertisement: {
@@ -41,10 +45,10 @@ for (const kind of kinds) {
   for (const operation of operations) {
     test(`${operation} ${kind} reads the right kinds and handles another namespace`, (t) => {
       const wanted = needed[kind][operation]
-      const here = prepareReview(request(kind, operation, plain()), installNamespace)
+      const here = prepareAdmissionReview(request(kind, operation, plain()), installNamespace)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
       else t.deepEqual(here, { review: { decision: "allowed", warnings: [] } })
-      const elsewhere = prepareReview(request(kind, operation, plain(), "default"), installNamespace)
+      const elsewhere = prepareAdmissionReview(request(kind, operation, plain(), "default"), installNamespace)
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
@@ -192,12 +196,12 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
-  const answer = (operation: Operation, object: ResourceFacts<unknown>) =>
+  const answer = (operation: AdmissionOperation, object: ResourceFacts<unknown>) =>
     reviewAdmission(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
-  t.like(prepareReview(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
+  t.like(prepareAdmissionReview(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
     review: { decision: "denied" },
   })
 })

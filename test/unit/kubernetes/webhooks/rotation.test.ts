@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto"
 import test, { type ExecutionContext } from "ava"
-import type { KeyPair } from "../../../../kubernetes/certificates/certificates.ts"
+import type { CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
 import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
 import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
@@ -36,8 +36,8 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
   t.teardown(() => Promise.all(started.map((rotation) => rotation.stop())))
   const rotate = async (clock = time) => {
     const { cluster } = await client()
-    const served: KeyPair[] = []
-    const serve = (pair: KeyPair) => void served.push(pair)
+    const served: CertificateWithKey[] = []
+    const serve = (pair: CertificateWithKey) => void served.push(pair)
     const rotation = rotateCertificates({ cluster, namespace: ours, secretName, dnsName, serve, log, time: clock })
     started.push(rotation)
     return { served, rotation }
@@ -179,7 +179,7 @@ test("rejected writes are retried and logged without keys, and only stored certi
   const time = accelerated(50)
   const cluster = await connectTo(fake, { time })
   const log = memoryLog()
-  const served: KeyPair[] = []
+  const served: CertificateWithKey[] = []
   const secretPath = `/api/v1/namespaces/${ours}/secrets`
   fake.intercept(({ url }) => url.pathname === `${secretPath}/${secretName}`, status(404, "NotFound", "no such Secret"))
   fake.intercept(({ method }) => method === "POST", status(403, "Forbidden", "may not create Secrets"))

@@ -1,6 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
-import { type BfdDecodeError, decode, encode, type BfdPacket, packetLength } from "../../../../protocols/bfd/packet.ts"
+import {
+  type BfdDecodeError,
+  decode,
+  encode,
+  type BfdPacket,
+  bfdControlPacketLength,
+} from "../../../../protocols/bfd/packet.ts"
 
 const down: BfdPacket = {
   diagnostic: 0,
@@ -69,10 +75,10 @@ for (const [name, packet, hex] of rows) {
 
 test("every truncation is rejected", (t) => {
   const bytes = encode(down)
-  for (let length = 0; length < packetLength; length++) {
+  for (let length = 0; length < bfdControlPacketLength; length++) {
     t.deepEqual(decode(bytes.subarray(0, length)), {
       ok: false,
-      error: { kind: "truncated", need: packetLength, actual: length },
+      error: { kind: "truncated", need: bfdControlPacketLength, actual: length },
     })
   }
 })
@@ -104,10 +110,10 @@ test("trailing bytes are ignored", (t) => {
 })
 
 test("decoding never throws, and a decoded packet encodes to the same bytes", (t) => {
-  const sound = fc.uint8Array({ minLength: packetLength, maxLength: 64 }).map((bytes) => {
+  const sound = fc.uint8Array({ minLength: bfdControlPacketLength, maxLength: 64 }).map((bytes) => {
     bytes[0] = 0x20 | ((bytes[0] ?? 0) & 0x1f)
     bytes[1] = (bytes[1] ?? 0) & 0xfa
-    bytes[3] = packetLength
+    bytes[3] = bfdControlPacketLength
     return bytes
   })
   const nearly = fc.oneof(fc.uint8Array({ maxLength: 64 }), sound)
@@ -117,7 +123,7 @@ test("decoding never throws, and a decoded packet encodes to the same bytes", (t
       const packet = decode(bytes)
       if (!packet.ok) return
       decoded++
-      t.deepEqual(encode(packet.value).subarray(4), bytes.slice(4, packetLength))
+      t.deepEqual(encode(packet.value).subarray(4), bytes.slice(4, bfdControlPacketLength))
       t.deepEqual(decode(encode(packet.value)), packet)
     }),
     { numRuns: 2000 },

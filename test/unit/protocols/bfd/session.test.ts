@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import type { BfdPacket, State } from "../../../../protocols/bfd/packet.ts"
+import type { BfdPacket, BfdSessionState } from "../../../../protocols/bfd/packet.ts"
 import {
-  type Effect,
-  type Event,
+  type BfdFsmEffect,
+  type BfdFsmEvent,
   computeAdminDownLingerMs,
-  createSession,
+  createBfdSession,
   step,
 } from "../../../../protocols/bfd/session.ts"
-import type { Session, BfdSettings } from "../../../../protocols/bfd/state.ts"
+import type { BfdSession, BfdSettings } from "../../../../protocols/bfd/state.ts"
 import { computeDetectionTimeUs } from "../../../../protocols/bfd/timing.ts"
 
 const settings: BfdSettings = { desiredMinTxUs: 50_000, requiredMinRxUs: 60_000, detectMultiplier: 3, passive: false }
@@ -17,7 +17,7 @@ const full = 2 ** 32 - 1
 const ours = 11
 const theirs = 22
 
-const packet = (state: State, more: Partial<BfdPacket> = {}): BfdPacket => ({
+const packet = (state: BfdSessionState, more: Partial<BfdPacket> = {}): BfdPacket => ({
   diagnostic: 0,
   state,
   poll: false,
@@ -32,14 +32,14 @@ const packet = (state: State, more: Partial<BfdPacket> = {}): BfdPacket => ({
   requiredMinEchoRxUs: 0,
   ...more,
 })
-const receive = (state: State, more: Partial<BfdPacket> = {}): Event => ({
+const receive = (state: BfdSessionState, more: Partial<BfdPacket> = {}): BfdFsmEvent => ({
   kind: "received",
   packet: packet(state, more),
 })
-const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): Event => ({ kind: "timer", timer })
+const expire = (timer: "transmit" | "detect" | "echo" | "echo-detect"): BfdFsmEvent => ({ kind: "timer", timer })
 
 /** Formats an effect as one readable line. */
-function brief(effect: Effect): string {
+function brief(effect: BfdFsmEffect): string {
   switch (effect.kind) {
     case "send": {
       const { state, poll, final, diagnostic, desiredMinTxUs, requiredMinRxUs, yourDiscriminator } = effect.packet
@@ -58,7 +58,7 @@ function brief(effect: Effect): string {
 }
 
 /** Applies the events, and returns the final state with the effects of the last event. */
-function run(from: Session, ...events: readonly Event[]): { session: Session; did: string[] } {
+function run(from: BfdSession, ...events: readonly BfdFsmEvent[]): { session: BfdSession; did: string[] } {
   let session = from
   let did: string[] = []
   for (const event of events) {
@@ -69,15 +69,15 @@ function run(from: Session, ...events: readonly Event[]): { session: Session; di
   return { session, did }
 }
 
-const enable: Event = { kind: "enable" }
-const started = (more: Partial<BfdSettings> = {}): Session =>
-  run(createSession({ ...settings, ...more }, ours), enable).session
+const enable: BfdFsmEvent = { kind: "enable" }
+const started = (more: Partial<BfdSettings> = {}): BfdSession =>
+  run(createBfdSession({ ...settings, ...more }, ours), enable).session
 /** Returns a session that is Up and has finished its Poll Sequence. */
-const up = (more: Partial<BfdSettings> = {}, peer: Partial<BfdPacket> = {}): Session =>
+const up = (more: Partial<BfdSettings> = {}, peer: Partial<BfdPacket> = {}): BfdSession =>
   run(started(more), receive("down", peer), receive("up", peer), receive("up", { final: true, ...peer })).session
 
 test("§6.8.3: a session that is not Up sends at most once a second", (t) => {
-  t.deepEqual(run(createSession(settings, ours), enable).did, [
+  t.deepEqual(run(createBfdSession(settings, ours), enable).did, [
     "admin-down -> down",
     "send down diag 0 tx 1000 rx 60 to 0",
     "transmit in 1000",
@@ -105,7 +105,7 @@ test("§6.2: the three-way handshake completes on the side whose packet arrives 
   ])
 })
 
-const cells: readonly (readonly [from: State, heard: State, to: State])[] = [
+const cells: readonly (readonly [from: BfdSessionState, heard: BfdSessionState, to: BfdSessionState])[] = [
   ["admin-down", "admin-down", "admin-down"],
   ["admin-down", "down", "admin-down"],
   ["admin-down", "init", "admin-down"],
@@ -123,8 +123,8 @@ const cells: readonly (readonly [from: State, heard: State, to: State])[] = [
   ["up", "init", "up"],
   ["up", "up", "up"],
 ]
-const startOf: Readonly<Record<State, () => Session>> = {
-  "admin-down": () => createSession(settings, ours),
+const startOf: Readonly<Record<BfdSessionState, () => BfdSession>> = {
+  "admin-down": () => createBfdSession(settings, ours),
   down: () => started(),
   init: () => run(started(), receive("down")).session,
   up: () => up(),
@@ -162,7 +162,7 @@ test("§6.8.4: the detection time uses the larger of the peer's TX interval and 
 
 test("§6.8.7: the transmit interval is the larger of both, reduced by up to 25 % of jitter", (t) => {
   const slow = up({}, { requiredMinRxUs: 90_000 })
-  const afterMs = (random: number, session: Session): number => {
+  const afterMs = (random: number, session: BfdSession): number => {
     const timer = step(session, expire("transmit"), random)[1].find(({ kind }) => kind === "set-timer")
     return timer?.kind === "set-timer" ? timer.afterMs : Number.NaN
   }
@@ -196,7 +196,7 @@ test("§6.8.7: a Poll is answered at once, without respect to timer or state, wi
 })
 
 test("§6.1: a passive session sends only while it receives packets", (t) => {
-  const first = run(createSession({ ...settings, passive: true }, ours), enable)
+  const first = run(createBfdSession({ ...settings, passive: true }, ours), enable)
   t.deepEqual(first.did, ["admin-down -> down"])
   const received = run(first.session, receive("down", { yourDiscriminator: 0 }))
   t.true(received.did.includes("transmit in 1000"))
@@ -231,7 +231,10 @@ test("§6.8.3: a shorter TX interval applies at once, and a shorter RX interval 
 })
 
 test("§6.5: a change during a Poll Sequence starts another", (t) => {
-  const change = (requiredMinRxUs: number): Event => ({ kind: "settings", settings: { ...settings, requiredMinRxUs } })
+  const change = (requiredMinRxUs: number): BfdFsmEvent => ({
+    kind: "settings",
+    settings: { ...settings, requiredMinRxUs },
+  })
   const twice = run(up(), change(200_000), change(300_000), receive("up", { final: true }), expire("transmit"))
   t.deepEqual(twice.did, [`send up P diag 0 tx 50 rx 300 to ${theirs}`, "transmit in 50"])
   const done = run(twice.session, receive("up", { final: true }), expire("transmit"))
@@ -288,7 +291,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   const offer = { requiredMinEchoRxUs: 20_000 }
   const active = up({ echoIntervalUs: 20_000 }, offer)
   const proven = run(active, { kind: "echo-received", sequence: active.echo.sequence }).session
-  const on: Event = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
+  const on: BfdFsmEvent = { kind: "settings", settings: { ...settings, echoIntervalUs: 20_000 } }
   const again = run(proven, { kind: "settings", settings }, on)
   t.true(again.session.echo.isActive)
   t.deepEqual(
@@ -301,7 +304,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
 test("for any events, one transmit timer runs unless the RFC forbids packets, and the values stay in range", (t) => {
   const anyPacket = fc
     .record({
-      state: fc.constantFrom<State>("admin-down", "down", "init", "up"),
+      state: fc.constantFrom<BfdSessionState>("admin-down", "down", "init", "up"),
       poll: fc.boolean(),
       final: fc.boolean(),
       demand: fc.boolean(),
@@ -313,7 +316,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
     .map((fields) => receive(fields.state, fields))
   const anyEvent = fc.oneof(
     anyPacket,
-    fc.constantFrom<Event>(
+    fc.constantFrom<BfdFsmEvent>(
       enable,
       { kind: "disable" },
       expire("transmit"),
@@ -328,7 +331,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
         passive: fc.boolean(),
       })
       .map(
-        ({ desired, required, passive }): Event => ({
+        ({ desired, required, passive }): BfdFsmEvent => ({
           kind: "settings",
           settings: {
             ...settings,
@@ -339,7 +342,7 @@ test("for any events, one transmit timer runs unless the RFC forbids packets, an
           },
         }),
       ),
-    fc.nat(5).map((sequence): Event => ({ kind: "echo-received", sequence })),
+    fc.nat(5).map((sequence): BfdFsmEvent => ({ kind: "echo-received", sequence })),
   )
   fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 40 }), fc.nat(full), (events, random) => {

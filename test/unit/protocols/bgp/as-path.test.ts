@@ -1,5 +1,5 @@
 import test from "ava"
-import { type AsPath, mergeAs4Path, countPathLength } from "../../../../protocols/bgp/as-path.ts"
+import { type AsPath, mergeAs4Path, countAsPathLength } from "../../../../protocols/bgp/as-path.ts"
 
 const sequence = (...asns: number[]): AsPath => [{ type: "sequence", asns }]
 const rows: readonly [name: string, path: AsPath, as4Path: AsPath, want: AsPath][] = [
@@ -23,6 +23,6 @@ for (const [name, path, as4Path, want] of rows) {
   test(`RFC 6793 §4.2.3: ${name}`, (t) => {
     const merged = mergeAs4Path(path, as4Path)
     t.deepEqual(merged, want)
-    t.is(countPathLength(merged), countPathLength(path))
+    t.is(countAsPathLength(merged), countAsPathLength(path))
   })
 }

@@ -1,19 +1,28 @@
 import test from "ava"
 import { resolveCollision, type CollisionResolution } from "../../../../protocols/bgp/collision.ts"
-import type { NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { createSession, type Session, type State } from "../../../../protocols/bgp/session.ts"
+import type { NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
+import { createBgpSession, type BgpSession, type BgpFsmState } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 
 const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1000, maxMs: 120_000 } } as const
-const session = (state: State, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): Session => {
-  const negotiated = { peerIdentifier: theirs as Ip, peerASN } as NegotiatedParameters
+const session = (state: BgpFsmState, ours = "10.0.0.1", theirs = "10.0.0.2", peerASN = 64513): BgpSession => {
+  const negotiated = { peerIdentifier: theirs as Ip, peerASN } as NegotiatedBgpParameters
   const open = state === "open-confirm" || state === "established"
-  return { ...createSession(config), isStarted: true, state, identifier: ours as Ip, ...(open ? { negotiated } : {}) }
+  return {
+    ...createBgpSession(config),
+    isStarted: true,
+    state,
+    identifier: ours as Ip,
+    ...(open ? { negotiated } : {}),
+  }
 }
 
-const states: readonly State[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]
+const states: readonly BgpFsmState[] = ["idle", "connect", "active", "open-sent", "open-confirm", "established"]
 const table: Readonly<
-  Record<State, readonly [sent: CollisionResolution, confirm: CollisionResolution, established: CollisionResolution]>
+  Record<
+    BgpFsmState,
+    readonly [sent: CollisionResolution, confirm: CollisionResolution, established: CollisionResolution]
+  >
 > = {
   idle: ["second", "second", "second"],
   active: ["second", "second", "second"],

@@ -1,17 +1,17 @@
 import test from "ava"
 import fc from "fast-check"
 import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
-import { takeFrames } from "../../../../protocols/bgp/framing.ts"
+import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
 import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import {
   decode,
   encode,
-  headerLength,
-  maxMessageLength,
-  type ReceivedMessage,
+  bgpHeaderLength,
+  maxBgpMessageLength,
+  type ReceivedBgpMessage,
 } from "../../../../protocols/bgp/packet.ts"
-import { type Event, createSession, type Session, step } from "../../../../protocols/bgp/session.ts"
+import { type BgpFsmEvent, createBgpSession, type BgpSession, step } from "../../../../protocols/bgp/session.ts"
 import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
@@ -23,13 +23,13 @@ function survives(bytes: Uint8Array, fourOctet: boolean): boolean {
   if (decoded.ok) return usable(decoded.value)
   const { code, subcode, data, reason } = decoded.error
   const answer = encode({ kind: "notification", code, subcode, data }, { fourOctet })
-  return reason.length > 0 && answer.length <= maxMessageLength && decode(answer, { fourOctet }).ok
+  return reason.length > 0 && answer.length <= maxBgpMessageLength && decode(answer, { fourOctet }).ok
 }
 
 const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "192.0.2.1" as Ip } as const
 
 /** Processing the message must not throw, and its user-visible text must be printable. */
-function usable(message: ReceivedMessage): boolean {
+function usable(message: ReceivedBgpMessage): boolean {
   switch (message.kind) {
     case "open": {
       const verdict = acceptOpen(message, ours)
@@ -50,11 +50,11 @@ function usable(message: ReceivedMessage): boolean {
 const printable = (text: string): boolean => text !== "" && !/\p{Cc}/u.test(text)
 
 const framed = (type: number, body: Uint8Array): Uint8Array => {
-  const bytes = new Uint8Array(headerLength + body.length).fill(0xff, 0, 16)
+  const bytes = new Uint8Array(bgpHeaderLength + body.length).fill(0xff, 0, 16)
   bytes[16] = bytes.length >> 8
   bytes[17] = bytes.length & 0xff
   bytes[18] = type
-  bytes.set(body, headerLength)
+  bytes.set(body, bgpHeaderLength)
   return bytes
 }
 
@@ -67,7 +67,7 @@ test("decoding an arbitrary body after a valid header never throws", (t) => {
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 6 }),
-      fc.uint8Array({ maxLength: maxMessageLength - headerLength }),
+      fc.uint8Array({ maxLength: maxBgpMessageLength - bgpHeaderLength }),
       fc.boolean(),
       (type, body, fourOctet) => survives(framed(type, body), fourOctet),
     ),
@@ -109,7 +109,7 @@ test(`${runs} mutated messages each decode or give a NOTIFICATION, and none thro
 test(`${runs / 10} mutated messages as a chunked stream leave the session in a valid state with bounded buffers`, (t) => {
   t.timeout(3_600_000)
   const mutations = new Mutations(seed ^ 0x5bd1e995, goldens)
-  let session: Session = createSession({
+  let session: BgpSession = createBgpSession({
     myASN: 65000,
     peerASN: "external",
     holdSeconds: 90,
@@ -120,7 +120,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   const connection = { open: false }
   let maxBuffered = 0
   const states = new Set<string>()
-  const feed = (event: Event): void => {
+  const feed = (event: BgpFsmEvent): void => {
     const [next, effects] = step(session, event, mutations.below(2 ** 32))
     session = next
     states.add(next.state)
@@ -138,7 +138,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
     connection.open = true
     for (let at = 0; connection.open && at < message.length; ) {
       const size = 1 + mutations.below(message.length)
-      const frames = takeFrames(rest, message.subarray(at, at + size))
+      const frames = splitBgpMessages(rest, message.subarray(at, at + size))
       at += size
       rest = frames.rest
       for (const frame of frames.messages) {
@@ -154,7 +154,7 @@ test(`${runs / 10} mutated messages as a chunked stream leave the session in a v
   t.true(states.has("established") && states.has("idle"), [...states].join())
 })
 
-function eventOf(message: ReceivedMessage): Event {
+function eventOf(message: ReceivedBgpMessage): BgpFsmEvent {
   switch (message.kind) {
     case "open":
       return { kind: "open", open: message }

@@ -1,5 +1,5 @@
-import { buildEndOfRib, type Update } from "../../../../protocols/bgp/update.ts"
-import type { Message } from "../../../../protocols/bgp/packet.ts"
+import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
+import type { OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { type Prefix, parsePrefix } from "../../../../protocols/prefix.ts"
 
@@ -17,11 +17,11 @@ const marker = "ff".repeat(16)
 interface Golden {
   readonly name: string
   readonly fourOctet: boolean
-  readonly message: Message
+  readonly message: OutgoingBgpMessage
   readonly hex: string
 }
 
-const update = (parts: Partial<Update>): Update => ({
+const update = (parts: Partial<BgpUpdateMessage>): BgpUpdateMessage => ({
   kind: "update",
   withdrawn: [],
   attributes: {},
@@ -251,7 +251,11 @@ const ipv6Routes = [prefix("2001:db8:7::/48"), prefix("2001:db8:8::1/128")]
  * BIRD 2.0.12 over IPv6, sending static routes with communities to a peer with all of Troupe's capabilities. Each body
  * includes its length and type octets. BIRD always uses the extended length for MP_REACH_NLRI, so these are only decoded.
  */
-export const captured: readonly { readonly name: string; readonly message: Message; readonly hex: string }[] = [
+export const captured: readonly {
+  readonly name: string
+  readonly message: OutgoingBgpMessage
+  readonly hex: string
+}[] = [
   {
     name: "OPEN with every capability",
     message: {

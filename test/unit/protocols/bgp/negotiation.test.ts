@@ -1,12 +1,12 @@
 import test from "ava"
-import { acceptOpen, type NegotiatedParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { type CapabilityOffer, buildOpen } from "../../../../protocols/bgp/open.ts"
+import { acceptOpen, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
+import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
 import { describeNotification, toHardReset, createNotification } from "../../../../protocols/bgp/notification.ts"
 import {
-  type Event,
-  createSession,
-  type Session,
+  type BgpFsmEvent,
+  createBgpSession,
+  type BgpSession,
   type SessionCapabilityOffer,
   step,
 } from "../../../../protocols/bgp/session.ts"
@@ -21,9 +21,9 @@ const everything: CapabilityOffer = {
 }
 
 /** Negotiates two offers through encoded OPENs. */
-function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedParameters {
+function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedBgpParameters {
   const context = { fourOctet: true }
-  const decoded = decode(encode(buildOpen(64513, 90, ip("192.0.2.2"), theirs), context), context)
+  const decoded = decode(encode(buildOpenMessage(64513, 90, ip("192.0.2.2"), theirs), context), context)
   if (!decoded.ok || decoded.value.kind !== "open") throw new Error("our own OPEN does not decode")
   const verdict = acceptOpen(decoded.value, {
     myASN: 64512,
@@ -65,26 +65,26 @@ test("RFC 4760 §8: a peer that lists no family supports IPv4, and one that list
 
 const offer: SessionCapabilityOffer = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
 const full = 2 ** 32 - 1
-const peerOpen = buildOpen(64513, 90, ip("192.0.2.2"), everything)
-const up: readonly Event[] = [
+const peerOpen = buildOpenMessage(64513, 90, ip("192.0.2.2"), everything)
+const up: readonly BgpFsmEvent[] = [
   { kind: "start" },
   { kind: "tcp-opened", local: ip("192.0.2.1") },
   { kind: "open", open: peerOpen },
   { kind: "keepalive" },
 ]
-const established = (): Session =>
-  up.reduce<Session>(
+const established = (): BgpSession =>
+  up.reduce<BgpSession>(
     (session, event) => step(session, event, full)[0],
-    createSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
+    createBgpSession({ myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 }, offer }),
   )
 
-const refresh = (afi: number, safi: number, subtype: number): Event => ({
+const refresh = (afi: number, safi: number, subtype: number): BgpFsmEvent => ({
   kind: "route-refresh",
   refresh: { kind: "route-refresh", afi, safi, subtype },
 })
 
 test("RFC 2918 §4: a ROUTE-REFRESH applies only to a negotiated family", (t) => {
-  const effects = (event: Event) => step(established(), event, full)[1]
+  const effects = (event: BgpFsmEvent) => step(established(), event, full)[1]
   t.deepEqual(effects(refresh(1, 1, 0)), [{ kind: "refresh", family: "ipv4" }])
   t.deepEqual(effects(refresh(2, 1, 0)), [])
   t.deepEqual(effects(refresh(1, 2, 0)), [])
@@ -111,8 +111,8 @@ test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is val
 
 test("a session over IPv6 requires a fallback BGP Identifier", (t) => {
   const config = { myASN: 64512, peerASN: 64513, holdSeconds: 90, retry: { firstMs: 1, maxMs: 1 } }
-  const identifier = (event: Event, more = {}): unknown => {
-    const [connecting] = step(createSession({ ...config, ...more }), { kind: "start" }, full)
+  const identifier = (event: BgpFsmEvent, more = {}): unknown => {
+    const [connecting] = step(createBgpSession({ ...config, ...more }), { kind: "start" }, full)
     const [effect] = step(connecting, event, full)[1]
     return effect?.kind === "send" && effect.message.kind === "open" ? effect.message.identifier : effect?.kind
   }

@@ -1,7 +1,7 @@
 import test from "ava"
 import fc from "fast-check"
 import { getMaxAttributesLength, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
-import { decode, encode, maxExtendedMessageLength, maxMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { decode, encode, maxExtendedMessageLength, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
 import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
@@ -26,7 +26,7 @@ test("packing is equivalent to encoding one UPDATE", (t) => {
 test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the last one full", (t) => {
   const packed = [...packUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
   t.is(packed.length, 13)
-  t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxMessageLength - 5))
+  t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxBgpMessageLength - 5))
 })
 
 test("every prefix is advertised once, in valid messages of at most 4096 octets", (t) => {
@@ -43,14 +43,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
         const advertised: string[] = []
         for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decode(bytes, context)
-          if (bytes.length > maxMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
+          if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
         for (const { bytes } of packWithdrawals(prefixes)) {
           const decoded = decode(bytes, context)
-          if (bytes.length > maxMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
+          if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
         }
         const want = prefixes.map(({ text }) => text).join()
@@ -63,7 +63,7 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
 })
 
 test("attributes at the limit leave room for one IPv6 host route with both next hops", (t) => {
-  for (const limit of [maxMessageLength, maxExtendedMessageLength]) {
+  for (const limit of [maxBgpMessageLength, maxExtendedMessageLength]) {
     const padding = { flags: 0xc0, code: 99, value: new Uint8Array(getMaxAttributesLength(limit) - 13 - 4).fill(0xa5) }
     const { origin, asPath } = attributes
     const mp = { family: "ipv6", nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") } as const
@@ -112,7 +112,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
       fc.array(fc.tuple(fc.bigInt({ min: 0n, max: 2n ** 128n - 1n }), fc.integer({ min: 0, max: 128 })), {
         maxLength: 600,
       }),
-      fc.constantFrom(maxMessageLength, maxExtendedMessageLength),
+      fc.constantFrom(maxBgpMessageLength, maxExtendedMessageLength),
       (raw, limit) => {
         const prefixes = raw
           .map(([number, length]) => toEnclosingPrefix(ipFromNumber(number, "ipv6"), length > 128 ? 128 : length))

@@ -3,13 +3,13 @@ import fc from "fast-check"
 import { isInPrefixRange, parsePrefixRange, type PrefixRange } from "../../../../protocols/bgp/import-filter.ts"
 import { decode } from "../../../../protocols/bgp/packet.ts"
 import {
-  emptyRibIn,
-  type ImportContext,
-  importUpdate,
-  type ImportRejection,
-  importRejections,
+  createRibIn,
+  type RouteImportContext,
+  applyUpdateToRibIn,
+  type RouteRejectionReason,
+  routeRejectionReasons,
 } from "../../../../protocols/bgp/rib-in.ts"
-import type { ReceivedUpdate } from "../../../../protocols/bgp/update.ts"
+import type { ReceivedBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import type { PathAttributes } from "../../../../protocols/bgp/attributes.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
@@ -24,7 +24,7 @@ const prefix = (text: string): Prefix => {
   if (parsed === undefined) throw new Error(text)
   return parsed
 }
-const context: ImportContext = {
+const context: RouteImportContext = {
   myASN: 64512,
   peerASN: 64513,
   local: "192.0.2.1" as Ip,
@@ -37,7 +37,7 @@ const plain: PathAttributes = {
   asPath: [{ type: "sequence", asns: [64513] }],
   nextHop: "192.0.2.2" as Ip,
 }
-const update = (nlri: readonly string[], more: Partial<ReceivedUpdate> = {}): ReceivedUpdate => ({
+const update = (nlri: readonly string[], more: Partial<ReceivedBgpUpdate> = {}): ReceivedBgpUpdate => ({
   kind: "update",
   withdrawn: [],
   attributes: plain,
@@ -74,8 +74,8 @@ for (const [text, error] of [
   })
 
 test("UPDATEs add, replace and withdraw routes", (t) => {
-  const rib = emptyRibIn()
-  t.true(importUpdate(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
+  const rib = createRibIn()
+  t.true(applyUpdateToRibIn(rib, update(["10.0.0.0/8", "0.0.0.0/0"]), everything, context).hasChanged)
   t.deepEqual(rib.routes.get("10.0.0.0/8"), {
     prefix: prefix("10.0.0.0/8"),
     nextHop: "192.0.2.2" as Ip,
@@ -84,28 +84,28 @@ test("UPDATEs add, replace and withdraw routes", (t) => {
     med: 0,
     localPref: 100,
   })
-  importUpdate(
+  applyUpdateToRibIn(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 7, localPref: 500 } }),
     everything,
     context,
   )
   t.like(rib.routes.get("10.0.0.0/8"), { med: 7, localPref: 100 }, "LOCAL_PREF of an external peer is ignored")
-  t.true(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.true(applyUpdateToRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
   t.deepEqual([...rib.routes.keys()], ["0.0.0.0/0"])
-  t.false(importUpdate(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
+  t.false(applyUpdateToRibIn(rib, update([], { withdrawn: [prefix("10.0.0.0/8")] }), everything, context).hasChanged)
 })
 
 test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
-  const rib = emptyRibIn()
+  const rib = createRibIn()
   const internal = { ...context, peerASN: 64512 }
-  importUpdate(
+  applyUpdateToRibIn(
     rib,
     update(["10.0.0.0/8"], { attributes: { ...plain, asPath: [], localPref: 5 } }),
     everything,
     internal,
   )
-  importUpdate(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
+  applyUpdateToRibIn(rib, update(["10.0.0.0/9"], { attributes: { ...plain, asPath: [] } }), everything, internal)
   t.deepEqual(
     [...rib.routes.values()].map(({ localPref }) => localPref),
     [5, 100],
@@ -113,7 +113,7 @@ test("an internal peer's LOCAL_PREF counts; without one it is 100", (t) => {
 })
 
 test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) => {
-  const rib = emptyRibIn()
+  const rib = createRibIn()
   const mpReach = {
     family: "ipv6",
     nextHop: "2001:db8::2" as Ip,
@@ -121,14 +121,14 @@ test("an IPv6 route is stored with its link-local next hop, and withdrawn", (t) 
     nlri: [prefix("2001:db8:7::/48"), prefix("::/0")],
   } as const
   const { nextHop: _, ...rest } = plain
-  importUpdate(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
+  applyUpdateToRibIn(rib, update([], { attributes: { ...rest, mpReach } }), everything, context)
   t.like(rib.routes.get("::/0"), { nextHop: "2001:db8::2", linkLocal: "fe80::2" })
   const mpUnreach = { family: "ipv6", withdrawn: [prefix("::/0")] } as const
-  importUpdate(rib, update([], { attributes: { mpUnreach } }), everything, context)
+  applyUpdateToRibIn(rib, update([], { attributes: { mpUnreach } }), everything, context)
   t.deepEqual([...rib.routes.keys()], ["2001:db8:7::/48"])
 })
 
-const v6 = (nextHop: string, ...nlri: string[]): Partial<ReceivedUpdate> => ({
+const v6 = (nextHop: string, ...nlri: string[]): Partial<ReceivedBgpUpdate> => ({
   attributes: {
     origin: "igp",
     asPath: [],
@@ -148,26 +148,26 @@ for (const [reason, input, change] of [
   ["next-hop", update(["10.0.0.0/8"], { attributes: { ...plain, nextHop: "224.0.0.5" as Ip } }), {}],
   ["next-hop", update([], v6("::ffff:192.0.2.2".slice(7), "2001:db8:7::/48")), {}],
   ["maximum", update(["10.0.0.0/8"]), { policy: { ...everything, maximum: 0 } }],
-] as const satisfies readonly (readonly [ImportRejection, ReceivedUpdate, object])[])
+] as const satisfies readonly (readonly [RouteRejectionReason, ReceivedBgpUpdate, object])[])
   test(`rejected, ${reason}: ${JSON.stringify([...input.nlri, ...(input.attributes.mpReach?.nlri ?? [])].map(({ text }) => text))} by ${input.attributes.nextHop ?? input.attributes.mpReach?.nextHop}`, (t) => {
-    const rib = emptyRibIn()
+    const rib = createRibIn()
     const { policy = everything, context: around = context } = change as {
       policy?: typeof everything
-      context?: ImportContext
+      context?: RouteImportContext
     }
-    t.false(importUpdate(rib, input, policy, around).hasChanged)
+    t.false(applyUpdateToRibIn(rib, input, policy, around).hasChanged)
     t.is(rib.routes.size, 0)
     t.deepEqual(
-      importRejections.filter((one) => rib.rejected[one] > 0),
+      routeRejectionReasons.filter((one) => rib.rejected[one] > 0),
       [reason],
     )
   })
 
 test("a route that is no longer accepted is removed", (t) => {
-  const rib = emptyRibIn()
-  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
+  const rib = createRibIn()
+  applyUpdateToRibIn(rib, update(["10.0.0.0/8"]), everything, context)
   t.true(
-    importUpdate(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
+    applyUpdateToRibIn(rib, update(["10.0.0.0/8"], { attributes: { ...plain, asPath: loop } }), everything, context)
       .hasChanged,
   )
   t.is(rib.routes.size, 0)
@@ -176,36 +176,36 @@ test("a route that is no longer accepted is removed", (t) => {
 test("an IPv4 route with an IPv6 next hop is accepted only if that was negotiated (RFC 8950)", (t) => {
   const mpReach = { family: "ipv4", nextHop: "fe80::2" as Ip, nlri: [prefix("10.0.0.0/8")] } as const
   const input = update([], { attributes: { origin: "igp", asPath: [], mpReach } })
-  const rib = emptyRibIn()
-  importUpdate(rib, input, everything, context)
+  const rib = createRibIn()
+  applyUpdateToRibIn(rib, input, everything, context)
   t.is(rib.rejected["next-hop"], 1)
-  importUpdate(rib, input, everything, { ...context, extendedNextHop: true })
+  applyUpdateToRibIn(rib, input, everything, { ...context, extendedNextHop: true })
   t.is(rib.routes.get("10.0.0.0/8")?.nextHop, "fe80::2" as Ip)
 })
 
 test("at the prefix limit, new routes are dropped, existing ones can change, and withdrawals free capacity", (t) => {
-  const rib = emptyRibIn()
+  const rib = createRibIn()
   const policy = { ...everything, maximum: 2 }
-  t.deepEqual(importUpdate(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
-  t.deepEqual(importUpdate(rib, update(["12.0.0.0/8"]), policy, context), { hasChanged: false, exceeded: "ipv4" })
+  t.deepEqual(applyUpdateToRibIn(rib, update(["10.0.0.0/8", "11.0.0.0/8"]), policy, context), { hasChanged: true })
+  t.deepEqual(applyUpdateToRibIn(rib, update(["12.0.0.0/8"]), policy, context), { hasChanged: false, exceeded: "ipv4" })
   t.true(rib.isOverLimit)
   t.true(
-    importUpdate(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
+    applyUpdateToRibIn(rib, update(["11.0.0.0/8"], { attributes: { ...plain, multiExitDisc: 3 } }), policy, context)
       .hasChanged,
   )
-  importUpdate(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
+  applyUpdateToRibIn(rib, update(["13.0.0.0/8"], { withdrawn: [prefix("10.0.0.0/8")] }), policy, context)
   t.deepEqual([...rib.routes.keys()], ["11.0.0.0/8", "13.0.0.0/8"])
 })
 
 test("a malformed UPDATE withdraws its routes (RFC 7606)", (t) => {
-  const rib = emptyRibIn()
-  importUpdate(rib, update(["10.0.0.0/8"]), everything, context)
+  const rib = createRibIn()
+  applyUpdateToRibIn(rib, update(["10.0.0.0/8"]), everything, context)
   // ORIGIN 7, AS_PATH empty, NEXT_HOP, 10.0.0.0/8.
   const body = [0, 0, 0, 14, 0x40, 1, 1, 7, 0x40, 2, 0, 0x40, 3, 4, 192, 0, 2, 2, 8, 10]
   const message = Uint8Array.from([...Array.from({ length: 16 }, () => 255), 0, 19 + body.length, 2, ...body])
   const decoded = decode(message, { fourOctet: true })
   if (!decoded.ok || decoded.value.kind !== "update") return t.fail()
-  t.true(importUpdate(rib, decoded.value, everything, context).hasChanged)
+  t.true(applyUpdateToRibIn(rib, decoded.value, everything, context).hasChanged)
   t.is(rib.routes.size, 0)
   t.is(rib.rejected.malformed, 1)
 })
@@ -218,8 +218,9 @@ test("no UPDATE bypasses the prefix limit or the filter", (t) => {
   const policy = { accept: [range("0.0.0.0/1+")], maximum: 5 }
   fc.assert(
     fc.property(fc.array(fc.tuple(some, some), { maxLength: 8 }), (updates) => {
-      const rib = emptyRibIn()
-      for (const [nlri, withdrawn] of updates) importUpdate(rib, { ...update([]), nlri, withdrawn }, policy, context)
+      const rib = createRibIn()
+      for (const [nlri, withdrawn] of updates)
+        applyUpdateToRibIn(rib, { ...update([]), nlri, withdrawn }, policy, context)
       return (
         rib.routes.size <= 5 &&
         rib.routes.values().every((route) => policy.accept.some((a) => isInPrefixRange(a, route.prefix)))

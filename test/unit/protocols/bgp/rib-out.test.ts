@@ -1,14 +1,14 @@
 import test from "ava"
 import fc from "fast-check"
-import { decode, maxMessageLength } from "../../../../protocols/bgp/packet.ts"
+import { decode, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
 import { extractRoutes } from "../../../../protocols/bgp/update.ts"
 import {
-  type RibDiff,
+  type RibOutDiff,
   diffRibOut,
-  type RibOutGroup,
-  buildUpdates,
+  type OutgoingRouteGroup,
+  buildBgpUpdates,
   type RibOutContext,
-  type RibBaseline,
+  type RibOutSnapshot,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
@@ -16,23 +16,23 @@ const ebgp: RibOutContext = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
-  limit: maxMessageLength,
+  limit: maxBgpMessageLength,
   nextHops: {
     ipv4: { kind: "reachable", nextHop: ip("192.0.2.1") },
     ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
   },
 }
 const ibgp: RibOutContext = { ...ebgp, peerASN: 64512 }
-const route = (prefix: string, localPref = 0, communities: readonly string[] = []): RibOutGroup => ({
+const route = (prefix: string, localPref = 0, communities: readonly string[] = []): OutgoingRouteGroup => ({
   localPref,
   communities,
   prefixes: [prefix],
 })
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
-function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context: RibOutContext): string[] {
+function send(routes: readonly OutgoingRouteGroup[], sent: Map<string, string>, context: RibOutContext): string[] {
   const summary: string[] = []
-  for (const update of buildUpdates(diffRibOut(routes, sent, context), context)) {
+  for (const update of buildBgpUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
       if (update.key === undefined) sent.delete(text)
       else sent.set(text, update.key)
@@ -51,8 +51,8 @@ function send(routes: readonly RibOutGroup[], sent: Map<string, string>, context
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: RibOutContext, ...routes: RibOutGroup[]): string[] =>
-    [...buildUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
+  const bytes = (context: RibOutContext, ...routes: OutgoingRouteGroup[]): string[] =>
+    [...buildBgpUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
     `${marker}0037020000001b4001010040020602010000fc00400304c0000201c00804ffffff0120c6336407`,
@@ -72,7 +72,7 @@ test("RFC 4271 §5.1.5: LOCAL_PREF always goes to internal peers, even if 0, and
 
 test("RFC 6793 §4.2.2: a large AS number to an old peer is AS_TRANS with AS4_PATH", (t) => {
   const context = { ...ebgp, myASN: 4200000000, fourOctet: false }
-  const [update] = buildUpdates(diffRibOut([route("10.0.0.0/24")], new Map(), context), context)
+  const [update] = buildBgpUpdates(diffRibOut([route("10.0.0.0/24")], new Map(), context), context)
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("400204 02015ba0".replace(" ", "")))
   t.true(toHex(update?.bytes ?? new Uint8Array(0)).includes("c011060201fa56ea00"))
 })
@@ -139,7 +139,7 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
 
 test("comparing whole groups gives the same result as comparing each prefix", (t) => {
   const someGroup = (communities: readonly string[]) =>
-    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): RibOutGroup => {
+    fc.uniqueArray(fc.integer({ min: 1, max: 30 }), { maxLength: 12 }).map((hosts): OutgoingRouteGroup => {
       const prefixes = hosts.map((host) => (host % 5 === 0 ? `2001:db8::${host}/128` : `10.0.0.${host}/32`))
       return { localPref: 0, communities, prefixes: host9(hosts) ? prefixes : prefixes.sort() }
     })
@@ -154,12 +154,12 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()
-        let whole: RibBaseline | undefined
+        let whole: RibOutSnapshot | undefined
         for (const groups of sets) {
           const slow = diffRibOut(groups, sent, context)
           const diff = diffRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
-          const send = ({ announce, withdraw }: RibDiff): string =>
+          const send = ({ announce, withdraw }: RibOutDiff): string =>
             JSON.stringify([
               announce.flatMap(({ key, prefixes }) => prefixes.map(({ text }) => `${text} ${key}`)).sort(),
               withdraw.map(({ text }) => text).sort(),
@@ -180,7 +180,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
 
 test("the single-group fast path matches the table for unsorted, duplicate and empty prefixes", (t) => {
   const someHosts = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 12 })
-  const group = (hosts: readonly number[], sort: boolean): RibOutGroup => {
+  const group = (hosts: readonly number[], sort: boolean): OutgoingRouteGroup => {
     const prefixes = hosts.map((host) => (host === 7 ? "no prefix" : `10.0.0.${host}/32`))
     return { localPref: 1, communities: ["1:1"], prefixes: sort ? [...new Set(prefixes)].sort() : prefixes }
   }
@@ -191,7 +191,7 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       const quick = diffRibOut([one], sent, ebgp)
       // A second group, even an empty one, disables the fast path.
       const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
-      const plain = ({ announce, withdraw, refused, wanted }: RibDiff) => ({ announce, withdraw, refused, wanted })
+      const plain = ({ announce, withdraw, refused, wanted }: RibOutDiff) => ({ announce, withdraw, refused, wanted })
       t.deepEqual(plain(quick), plain(table))
       t.is(quick.baseline === undefined, table.baseline === undefined)
     }),

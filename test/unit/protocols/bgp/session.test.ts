@@ -1,22 +1,22 @@
 import test from "ava"
 import fc from "fast-check"
-import { toProtocolFailure, createNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpen } from "../../../../protocols/bgp/open.ts"
+import { toBgpErrorResult, createNotification } from "../../../../protocols/bgp/notification.ts"
+import { buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import {
-  type Effect,
-  type Event,
-  createSession,
-  openWaitMs,
-  type Session,
-  type SessionConfig,
-  stableSessionMs,
-  type State,
+  type BgpFsmEffect,
+  type BgpFsmEvent,
+  createBgpSession,
+  openMessageTimeoutMs,
+  type BgpSession,
+  type BgpSessionConfig,
+  backoffResetUptimeMs,
+  type BgpFsmState,
   step,
 } from "../../../../protocols/bgp/session.ts"
 import { describeDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
 
-const config: SessionConfig = {
+const config: BgpSessionConfig = {
   myASN: 64512,
   peerASN: 64513,
   holdSeconds: 90,
@@ -24,12 +24,12 @@ const config: SessionConfig = {
 }
 /** With this random value, the jitter is zero. */
 const full = 2 ** 32 - 1
-const peerOpen = buildOpen(64513, 30, ip("192.0.2.2"))
-const opened: Event = { kind: "tcp-opened", local: ip("192.0.2.1") }
+const peerOpen = buildOpenMessage(64513, 30, ip("192.0.2.2"))
+const opened: BgpFsmEvent = { kind: "tcp-opened", local: ip("192.0.2.1") }
 const admin = createNotification(6, 2)
 
 /** Formats an effect as one readable line. */
-function brief(effect: Effect): string {
+function brief(effect: BgpFsmEffect): string {
   switch (effect.kind) {
     case "send":
       return effect.message.kind === "notification"
@@ -48,14 +48,18 @@ function brief(effect: Effect): string {
   }
 }
 
-function run(events: readonly Event[], from: Session = createSession(config), random = full): [Session, string[]] {
+function run(
+  events: readonly BgpFsmEvent[],
+  from: BgpSession = createBgpSession(config),
+  random = full,
+): [BgpSession, string[]] {
   let session = from
-  let effects: readonly Effect[] = []
+  let effects: readonly BgpFsmEffect[] = []
   for (const event of events) [session, effects] = step(session, event, random)
   return [session, effects.map(brief)]
 }
 
-const upTo: Readonly<Record<State, readonly Event[]>> = {
+const upTo: Readonly<Record<BgpFsmState, readonly BgpFsmEvent[]>> = {
   idle: [],
   connect: [{ kind: "start" }],
   active: [{ kind: "start" }, { kind: "tcp-closed", error: "refused" }],
@@ -63,11 +67,11 @@ const upTo: Readonly<Record<State, readonly Event[]>> = {
   "open-confirm": [{ kind: "start" }, opened, { kind: "open", open: peerOpen }],
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
-const inState = (state: State): Session => run(upTo[state])[0]
-const bad = toProtocolFailure(3, 10, "prefix length 99 is longer than 32").error
+const inState = (state: BgpFsmState): BgpSession => run(upTo[state])[0]
+const bad = toBgpErrorResult(3, 10, "prefix length 99 is longer than 32").error
 
 /** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
-const cells: readonly [state: State, event: Event, next: State, effects: string[]][] = [
+const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState, effects: string[]][] = [
   ["idle", { kind: "start" }, "connect", ["connect", "connect"]],
   [
     "idle",
@@ -76,7 +80,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
     ["close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
   ],
 
-  ["connect", opened, "open-sent", ["send OPEN", `hold in ${openWaitMs}`, "open-sent"]],
+  ["connect", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
   [
     "connect",
     { kind: "tcp-closed", error: "refused" },
@@ -91,7 +95,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
 
   ["active", { kind: "retry-timer" }, "connect", ["connect", "connect"]],
-  ["active", opened, "open-sent", ["send OPEN", `hold in ${openWaitMs}`, "open-sent"]],
+  ["active", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
   [
     "active",
     { kind: "stop", notification: admin },
@@ -172,7 +176,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
   ],
   [
     "open-sent",
-    { kind: "protocol-error", error: toProtocolFailure(1, 1, "marker is not all ones").error },
+    { kind: "protocol-error", error: toBgpErrorResult(1, 1, "marker is not all ones").error },
     "idle",
     [
       "send NOTIFICATION 1/1",
@@ -193,7 +197,7 @@ const cells: readonly [state: State, event: Event, next: State, effects: string[
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `stable in ${stableSessionMs}`, "established"],
+    ["hold in 30000", `stable in ${backoffResetUptimeMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -340,7 +344,7 @@ for (const [state, event, next, effects] of cells) {
   })
 }
 
-const everyEvent: readonly Event[] = [
+const everyEvent: readonly BgpFsmEvent[] = [
   { kind: "start" },
   { kind: "stop", notification: admin },
   { kind: "retry-timer" },
@@ -358,7 +362,7 @@ const everyEvent: readonly Event[] = [
 ]
 test("every other pair of state and event has no effect", (t) => {
   const decided = new Set(cells.map(([state, event]) => `${state} ${event.kind}`))
-  for (const state of Object.keys(upTo) as State[]) {
+  for (const state of Object.keys(upTo) as BgpFsmState[]) {
     for (const event of everyEvent) {
       if (decided.has(`${state} ${event.kind}`)) continue
       const [session, effects] = run([event], inState(state))
@@ -370,29 +374,41 @@ test("every other pair of state and event has no effect", (t) => {
 const openChecks: readonly [
   name: string,
   open: typeof peerOpen,
-  ours: Partial<SessionConfig>,
+  ours: Partial<BgpSessionConfig>,
   code: string,
   because: string,
 ][] = [
-  ["§6.2 Bad Peer AS", buildOpen(65001, 30, ip("192.0.2.2")), {}, "2/2", "unexpected peer ASN 65001, want 64513"],
+  [
+    "§6.2 Bad Peer AS",
+    buildOpenMessage(65001, 30, ip("192.0.2.2")),
+    {},
+    "2/2",
+    "unexpected peer ASN 65001, want 64513",
+  ],
   [
     "RFC 6793 §4.1: the capability has the real AS number",
-    buildOpen(4200000001, 30, ip("192.0.2.2")),
+    buildOpenMessage(4200000001, 30, ip("192.0.2.2")),
     { peerASN: 23456 },
     "2/2",
     "unexpected peer ASN 4200000001, want 23456",
   ],
   [
     "§6.2 Unacceptable Hold Time",
-    buildOpen(64513, 2, ip("192.0.2.2")),
+    buildOpenMessage(64513, 2, ip("192.0.2.2")),
     {},
     "2/6",
     "the peer's hold time is 2 s, but must be 0 or at least 3 s",
   ],
-  ["§6.2 Bad BGP Identifier", buildOpen(64513, 30, ip("0.0.0.0")), {}, "2/3", "peer's BGP identifier is 0.0.0.0"],
+  [
+    "§6.2 Bad BGP Identifier",
+    buildOpenMessage(64513, 30, ip("0.0.0.0")),
+    {},
+    "2/3",
+    "peer's BGP identifier is 0.0.0.0",
+  ],
   [
     "RFC 6286 §2.2: an internal peer with our identifier",
-    buildOpen(64512, 30, ip("192.0.2.1")),
+    buildOpenMessage(64512, 30, ip("192.0.2.1")),
     { peerASN: 64512 },
     "2/3",
     "peer has our BGP identifier 192.0.2.1",
@@ -402,7 +418,7 @@ for (const [name, open, ours, code, reason] of openChecks) {
   test(`OPEN rejected: ${name}`, (t) => {
     const [session, effects] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
-      createSession({ ...config, ...ours }),
+      createBgpSession({ ...config, ...ours }),
     )
     t.is(session.state, "idle")
     t.is(effects[0], `send NOTIFICATION ${code}`)
@@ -417,28 +433,28 @@ test("RFC 4271 §4.2: the smaller of the two hold times applies", (t) => {
     [0, 90, 0],
     [90, 0, 0],
   ] as const) {
-    const open = buildOpen(64513, theirs, ip("192.0.2.2"))
+    const open = buildOpenMessage(64513, theirs, ip("192.0.2.2"))
     const [session] = run(
       [{ kind: "start" }, opened, { kind: "open", open }],
-      createSession({ ...config, holdSeconds: ours }),
+      createBgpSession({ ...config, holdSeconds: ours }),
     )
     t.is(session.negotiated?.holdSeconds, want)
   }
 })
 
 test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold timer", (t) => {
-  const start = createSession({ ...config, holdSeconds: 0 })
+  const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${stableSessionMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${backoffResetUptimeMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {
   const [, first] = step(run([{ kind: "start" }])[0], opened, full)
-  t.deepEqual(first[0], { kind: "send", message: buildOpen(64512, 90, ip("192.0.2.1")) })
-  const configured = createSession({ ...config, routerId: ip("10.9.8.7") })
+  t.deepEqual(first[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("192.0.2.1")) })
+  const configured = createBgpSession({ ...config, routerId: ip("10.9.8.7") })
   const [, second] = step(run([{ kind: "start" }], configured)[0], opened, full)
-  t.deepEqual(second[0], { kind: "send", message: buildOpen(64512, 90, ip("10.9.8.7")) })
+  t.deepEqual(second[0], { kind: "send", message: buildOpenMessage(64512, 90, ip("10.9.8.7")) })
 })
 
 test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter (RFC 4271 §10)", (t) => {
@@ -456,8 +472,8 @@ test("failed attempts back off 0, 1, 2, 4 … 120 s, with at most 25 % of jitter
 })
 
 test("a stable session reconnects at once, and a flapping one backs off", (t) => {
-  const lost: Event = { kind: "tcp-closed", error: "ECONNRESET" }
-  const again: readonly Event[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
+  const lost: BgpFsmEvent = { kind: "tcp-closed", error: "ECONNRESET" }
+  const again: readonly BgpFsmEvent[] = [{ kind: "retry-timer" }, ...upTo.established.slice(1)]
   const [flapped] = run([lost, ...again, lost, ...again], inState("established"))
   t.true(run([lost], flapped)[1].includes("retry in 2000"))
   t.true(run([{ kind: "stable-timer" }, lost], flapped)[1].includes("retry in 0"))
@@ -475,7 +491,7 @@ test("for any events, there is at most one connection, none leaks, and the sessi
       fc.array(fc.constantFrom(...everyEvent), { maxLength: 60 }),
       fc.nat({ max: full }),
       (events, random) => {
-        let session = createSession(config)
+        let session = createBgpSession(config)
         let connections = 0
         let retry = false
         for (const event of events) {

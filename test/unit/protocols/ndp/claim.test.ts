@@ -1,7 +1,7 @@
 import test from "ava"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
-import { buildUnsolicitedFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { decodeAdvertisementClaim, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
+import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
+import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
 import { decodeSolicitation } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
@@ -13,14 +13,14 @@ const vip = ip("fd00:9::abcd")
 const linkLocal = ip("fe80::ff:fe00:a")
 
 function summarize(frame: Uint8Array): string {
-  const claim = decodeAdvertisementClaim(frame)
+  const claim = decodeNdpIpMacBinding(frame)
   if (!claim.ok) return claim.error.kind
   return `${claim.value.ip} ${formatMac(claim.value.mac)} ${claim.value.gratuitous ? "gratuitous" : "solicited"}`
 }
 
 test("a kernel's advertisement and an own announcement are decoded", (t) => {
   t.is(summarize(bytes(captured.advertisement)), "fd00:9::2 02:00:00:00:00:0b solicited")
-  t.is(summarize(buildUnsolicitedFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
+  t.is(summarize(buildUnsolicitedAdvertisementFrame(a, vip)), "fd00:9::abcd 02:00:00:00:00:0a gratuitous")
 })
 
 test("other message types and damaged advertisements are rejected with a reason", (t) => {

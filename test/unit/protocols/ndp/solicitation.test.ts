@@ -4,15 +4,15 @@ import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
 import {
   decodeSolicitation,
-  type Solicitation,
-  type SolicitationError,
+  type NeighborSolicitation,
+  type NdpDecodeError,
 } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
 const packetIn = (hex: string): Uint8Array => bytes(hex).slice(14)
 
-const table: readonly [name: keyof typeof captured, solicitation: Solicitation][] = [
+const table: readonly [name: keyof typeof captured, solicitation: NeighborSolicitation][] = [
   [
     "duplicateDetection",
     {
@@ -71,7 +71,7 @@ function changed(changes: Readonly<Record<number, number>>, hex = captured.solic
 }
 
 const mappedTarget = { 48: 0, 49: 0, 50: 0, 51: 0, 58: 0xff, 59: 0xff, 60: 10, 61: 9, 62: 0, 63: 1 }
-const wrong: readonly [name: string, packet: Uint8Array, error: SolicitationError][] = [
+const wrong: readonly [name: string, packet: Uint8Array, error: NdpDecodeError][] = [
   ["version", changed({ 0: 0x40 }), { kind: "ip-version", actual: 4 }],
   ["next header", changed({ 6: 17 }), { kind: "next-header", actual: 17 }],
   ["hop limit: it came through a router", changed({ 7: 254 }), { kind: "hop-limit", actual: 254 }],

@@ -1,9 +1,9 @@
 import test from "ava"
 import fc from "fast-check"
 import { computeInternetChecksum } from "../../../../protocols/checksum.ts"
-import { encodeFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
+import { encodeEthernetFrame, etherTypes } from "../../../../protocols/ethernet/frame.ts"
 import { type Ip, ipFromBytes, ipToBytes } from "../../../../protocols/ip.ts"
-import { decodeProbeResponse } from "../../../../protocols/tcp/answer.ts"
+import { decodePortProbeResponse } from "../../../../protocols/tcp/answer.ts"
 import { type TcpSegment, buildTcpFrame } from "../../../../protocols/tcp/packet.ts"
 import { classifyHandshakeResponse } from "../../../../actors/probe/handshakes.ts"
 
@@ -49,7 +49,7 @@ test("a segment round-trips with valid checksums", (t) => {
   fc.assert(
     fc.property(segments, (segment) => {
       const frame = buildTcpFrame(them, us, segment)
-      const answer = decodeProbeResponse(frame)
+      const answer = decodePortProbeResponse(frame)
       t.deepEqual(answer, { ok: true, value: { kind: "segment", segment, mac: us } })
       const [source, destination] = [ipToBytes(segment.source), ipToBytes(segment.destination)]
       const headerLength = source.length === 4 ? 20 : 40
@@ -62,19 +62,19 @@ test("a segment round-trips with valid checksums", (t) => {
 
 test("arbitrary bytes never throw, and a truncated frame is an error", (t) => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodeProbeResponse(bytes).ok === "boolean"),
+    fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => typeof decodePortProbeResponse(bytes).ok === "boolean"),
   )
   const etherType = fc.constantFrom(etherTypes.ipv4, etherTypes.ipv6)
   fc.assert(
     fc.property(etherType, fc.uint8Array({ maxLength: 120 }), (type, payload) => {
       payload[0] = type === etherTypes.ipv4 ? 0x45 : 0x60
-      const frame = encodeFrame({ destination: us, source: them, etherType: type, payload })
-      return typeof decodeProbeResponse(frame).ok === "boolean"
+      const frame = encodeEthernetFrame({ destination: us, source: them, etherType: type, payload })
+      return typeof decodePortProbeResponse(frame).ok === "boolean"
     }),
   )
   const whole = buildTcpFrame(them, us, syn())
   for (let length = 0; length < 54; length++)
-    t.false(decodeProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
+    t.false(decodePortProbeResponse(whole.subarray(0, length)).ok, `${length} bytes`)
 })
 
 /** Builds a router's ICMP error (RFC 792, RFC 4443 §3.1). */
@@ -97,7 +97,7 @@ test("responses are matched to their probe, and others are ignored", (t) => {
     destinationPort: 61_440,
   }
   const outcome = (frame: Uint8Array, of = request) => {
-    const answer = decodeProbeResponse(frame)
+    const answer = decodePortProbeResponse(frame)
     return answer.ok ? classifyHandshakeResponse(of, answer.value) : answer.error
   }
   // The sequence number wraps around.

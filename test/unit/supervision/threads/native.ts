@@ -1,6 +1,6 @@
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
-import { serveThread } from "../../../../supervision/thread.ts"
+import { runActorInThisThread } from "../../../../supervision/thread.ts"
 import type { ThreadStartData } from "../../../../supervision/thread-host.ts"
 import { workerData } from "node:worker_threads"
 
@@ -11,7 +11,7 @@ await import("../../../../io/system-calls.ts")
 
 const idle: Actor<unknown, undefined, never> = { kind: "idle", start: () => undefined, receive: (state) => state }
 const silent = () => {}
-serveThread(idle, {
+runActorInThisThread(idle, {
   environment: () => createRealEnvironment(),
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

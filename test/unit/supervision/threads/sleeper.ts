@@ -2,7 +2,7 @@ import { createPollLoop } from "../../../../io/poll-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { serveThread } from "../../../../supervision/thread.ts"
+import { runActorInThisThread } from "../../../../supervision/thread.ts"
 
 export type SleeperMessage =
   | { readonly kind: "after"; readonly ms: number; readonly replyTo: ActorRef<number> }
@@ -22,7 +22,7 @@ const sleeper: Actor<undefined, undefined, SleeperMessage> = {
 }
 
 const silent = () => {}
-serveThread(sleeper, {
+runActorInThisThread(sleeper, {
   environment() {
     const loop = createPollLoop()
     return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate })

@@ -1,12 +1,12 @@
 import type { Actor } from "../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createActorRef, startSystem } from "../../../../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import type { BoundUdpSocket } from "../../../../supervision/environment.ts"
 import type { WorkerMessage } from "./worker.ts"
 
 const silent = () => {}
-const system = startSystem({
+const system = startActorSystem({
   name: "whole",
   environment: createRealEnvironment(),
   log: { debug: silent, info: silent, warn: silent, error: silent },

@@ -3,11 +3,11 @@
 import { readdirSync } from "node:fs"
 import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
-import { createDescriptorTable } from "../../../../../io/descriptors.ts"
-import type { Actor, Context, ThreadEntry } from "../../../../../supervision/actor.ts"
+import { createFileDescriptorTable } from "../../../../../io/descriptors.ts"
+import type { Actor, Context, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
 import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
-import { createActorRef, startSystem } from "../../../../../supervision/system.ts"
+import { createActorRef, startActorSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
 import { log, print } from "./log.ts"
 import { fullTable, type Layer2Entry } from "../../../../support/speaker/tables.ts"
@@ -33,7 +33,7 @@ function publishTable({ layer2, entries }: SpeakerState, context: Context<Speake
   if (entries !== undefined) context.send(layer2, fullTable(entries))
 }
 
-const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> = {
+const speaker: Actor<ThreadEntryPoint<Layer2Command>, SpeakerState, SpeakerMessage> = {
   kind: "speaker",
   start: (entry, context) => ({
     layer2: context.spawnThread({ id: "layer2", entry, started: () => ({ kind: "up" }) }),
@@ -62,13 +62,13 @@ const speaker: Actor<ThreadEntry<Layer2Command>, SpeakerState, SpeakerMessage> =
 
 /** The argument has additional thread configuration as JSON. */
 const more = JSON.parse(process.argv[2] ?? "{}") as Partial<ThreadConfig>
-const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: createDescriptorTable(), ...more }
-const entry: ThreadEntry<Layer2Command> = {
+const config: ThreadConfig = { excludeInterfaces: "^(lo|skip.*)$", descriptors: createFileDescriptorTable(), ...more }
+const entry: ThreadEntryPoint<Layer2Command> = {
   kind: "module",
   url: new URL("./layer2-thread.ts", import.meta.url).href,
   config,
 }
-const system = startSystem({ name: "test", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {
