@@ -25,7 +25,8 @@ export function runActorInThisThread<Config, State, Message>(
   options: WorkerThreadOptions<Config>,
 ): void {
   const port = parentPort
-  if (isMainThread || port === null) throw new Error("serveThread must be called in a module that spawnThread starts")
+  if (isMainThread || port === null)
+    throw new Error("runActorInThisThread must be called in a module that spawnThread starts")
   const startData = workerData as ThreadStartData
   const { thread, path, uid, uidBase, shutdownMs } = startData
   const config = startData.config as Config

@@ -7,7 +7,7 @@ export class LegacyNameSanitizer {
 
   /**
    * Converts a name as MetalLB's converter does.
-   * @throws {ConversionError} if the name contains no letter.
+   * @throws {LegacyConfigConversionError} if the name contains no letter.
    */
   sanitize(kind: "IpAddressPool" | "BFDProfile", name: string): string {
     if (/^[a-z][-a-z0-9]{0,61}[a-z0-9]$/.test(name)) return name

@@ -7,7 +7,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
  * Converts the old configuration to resources, in the order of MetalLB's converter.
- * @throws {ConversionError} for an invalid value.
+ * @throws {LegacyConfigConversionError} for an invalid value.
  */
 export function convertLegacyConfigToResources(
   config: LegacyConfigSection,

@@ -29,7 +29,9 @@ test("no new request is lost under load when the leader is drained and its succe
     const statusOf = (node: string) => requestDrain(getLabDebugSocketPath(lab.layout, node), "status", false)
     // The client's kernel is forced to resolve the address continuously. On a busy machine, a late response is not a failure.
     const requests = load(lab, ip, { perSecond: 100, timeoutMs: 10_000, forgetEveryMs: 50 })
-    await pollUntil("the first answer", 30_000, async () => requests.isAnswered())
+    const waitForResponseFrom = (node: string) =>
+      pollUntil(`a response from ${node}`, 30_000, async () => requests.isServedBy(node))
+    await waitForResponseFrom(leader)
     await setTimeout(500)
 
     await requestDrain(getLabDebugSocketPath(lab.layout, leader), "drain", false)
@@ -39,7 +41,7 @@ test("no new request is lost under load when the leader is drained and its succe
     })
     const next = drained.services.find(({ protocol }) => protocol === "layer2")?.to ?? ""
     t.not(next, leader)
-    t.is(await waitForArpReply(lab, ip), next)
+    await waitForResponseFrom(next)
     if (lab.hasRouter) {
       await waitForBgpRoute(lab, routed, others)
       const status = await fetchSpeakerStatus(getLabDebugSocketPath(lab.layout, leader))
@@ -51,7 +53,7 @@ test("no new request is lost under load when the leader is drained and its succe
 
     process.kill(lab.processes.pid(next) ?? 0, "SIGTERM")
     const third = lab.layout.nodes.find(({ name }) => name !== leader && name !== next)?.name ?? ""
-    t.is(await waitForArpReply(lab, ip, { not: next }), third)
+    await waitForResponseFrom(third)
     await setTimeout(500)
 
     const { requests: count, failed, failures, cut, maxGapMs, by } = await requests.end()

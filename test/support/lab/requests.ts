@@ -1,6 +1,6 @@
 // Sends HTTP requests to one address at a steady rate, each on a new TCP connection: `node requests.ts ADDRESS PER_SECOND
-// TIMEOUT_MS`, in the client's network namespace. It prints an empty line after the first response, and the results when
-// standard input ends.
+// TIMEOUT_MS`, in the client's network namespace. It prints each node's name after its first response, and the results
+// when standard input ends.
 import net from "node:net"
 
 const [address = "", perSecond = "200", timeout = "1000"] = process.argv.slice(2)
@@ -58,7 +58,7 @@ function request(): void {
       slowestMs = Math.max(slowestMs, nowMs - startedMs)
       maxGapMs = Math.max(maxGapMs, nowMs - lastMs)
       lastMs = nowMs
-      if (Object.keys(by).length === 0) process.stdout.write("\n")
+      if (!(name in by)) process.stdout.write(`${name}\n`)
       by[name] = (by[name] ?? 0) + 1
     } else if (failure === "ECONNRESET") cut++
     else {
