@@ -38,7 +38,9 @@ export function load(
   })
   forgetting.stdin.on("error", () => undefined)
   const timer =
-    forgetEveryMs === undefined ? undefined : setInterval(() => void forgetting.stdin.write(flush), forgetEveryMs)
+    forgetEveryMs === undefined
+      ? undefined
+      : setInterval(() => void forgetting.stdin.write(flush), forgetEveryMs).unref()
   let out = ""
   child.stdout.setEncoding("utf8")
   child.stdout.on("data", (text: string) => void (out += text))
