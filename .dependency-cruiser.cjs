@@ -85,7 +85,7 @@ module.exports = {
       "nact-only-in-supervision",
       "node_modules/nact",
       "^supervision/",
-      "supervision/ subclasses nact's Actor; nobody else sees it",
+      "supervision/ subclasses nact's Actor; no other module imports it",
     ),
     only(
       "ioredis-only-in-the-witness",

@@ -203,7 +203,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
   const namespace = "default"
   const role = { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "metrics-reader" }
   const rbac = "rbac.authorization.k8s.io/v1"
-  const accounts = ["prometheus", "stranger"]
+  const accounts = ["prometheus", "unauthorized"]
   await cluster.apply([
     {
       apiVersion: rbac,
@@ -229,7 +229,7 @@ test("metrics require authorization by the API server, and Prometheus evaluates 
     const curl = ["curl", ...silent, "--header", `Authorization: Bearer ${token}`, url]
     return (await runProgram("ip", ["netns", "exec", cluster.layout.client.namespace, ...curl])).out
   }
-  t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("nobody")], ["200", "403", "401"])
+  t.deepEqual([await codeFor(reader), await codeFor(unauthorized), await codeFor("invalid")], ["200", "403", "401"])
 
   const prometheus = await startPrometheus(cluster, reader)
   const silent: string[] = []

@@ -244,10 +244,10 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
     },
     "no-peer": {
       cause: "no-bgp-peer",
-      line: "does not answer at ADDRESS: BGPAdvertisement no-peer names the peer nobody, which does not exist",
+      line: "does not answer at ADDRESS: BGPAdvertisement no-peer names the peer missing, which does not exist",
       objects: [
         pool("no-peer", "198.51.100.131/32"),
-        bgp("no-peer", { peers: ["nobody"] }),
+        bgp("no-peer", { peers: ["missing"] }),
         service("no-peer", { annotations: { "address-pool": "no-peer" } }),
       ],
     },

@@ -58,21 +58,21 @@ export const addressScenarios: readonly Scenario[] = [
         only("by-service", "192.0.2.3", { serviceSelectors: [{ matchLabels: { tier: "front" } }] }),
         service("there", { namespace: team }),
         service("front", { labels: { tier: "front" } }),
-        service("nobody"),
+        service("pending"),
       )
       t.is((await gets("there", ["192.0.2.1"], team)).pool, "by-name")
       t.is((await gets("front", ["192.0.2.3"])).pool, "by-service")
-      const { condition } = await waitForFailure("nobody", /NoAddressAvailable/)
+      const { condition } = await waitForFailure("pending", /NoAddressAvailable/)
       t.regex(condition, /by-label, by-name: not for namespace troupe-apps; by-service: not for its labels/)
       await event(
-        "nobody",
-        'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/nobody": no available IPs',
+        "pending",
+        'Warning AllocationFailed: Failed to allocate IP for "troupe-apps/pending": no available IPs',
       )
       // A label on the namespace opens the pool to it.
       await ok("label namespace troupe-apps team=green")
-      t.is((await gets("nobody", ["192.0.2.2"])).pool, "by-label")
+      t.is((await gets("pending", ["192.0.2.2"])).pool, "by-label")
       await ok("label namespace troupe-apps team-")
-      await gets("nobody", [])
+      await gets("pending", [])
     },
   },
   {

@@ -29,7 +29,7 @@ const oneOfEach = [
   community("names", [{ name: "blue", value: "64500:1" }]),
   statusObject("ServiceL2Status", "l2-x"),
   statusObject("ServiceBGPStatus", "bgp-x"),
-  statusObject("ConfigurationState", "somebody"),
+  statusObject("ConfigurationState", "example"),
 ]
 
 /** The column headers of `kubectl get` for each kind, as in MetalLB. */
@@ -103,7 +103,7 @@ export const resourceScenarios: readonly Scenario[] = [
       const explained = await ok("explain ipaddresspool.spec.serviceAllocation")
       t.regex(explained, /priority\s+<integer>/)
       t.regex(explained, /namespaceSelectors\s+<\[\]Object>/)
-      await ok(["delete", "configurationstate", "somebody", "-n", installNamespace])
+      await ok(["delete", "configurationstate", "example", "-n", installNamespace])
     },
   },
   {

@@ -32,7 +32,7 @@ export const bounds = {
 }
 
 export interface Violation {
-  readonly invariant: "one" | "some" | "no-move-without-cause" | "no-stranger" | "heals" | "crashed"
+  readonly invariant: "one" | "some" | "no-move-without-cause" | "only-candidates" | "heals" | "crashed"
   readonly atMs: number
   readonly text: string
 }
@@ -219,7 +219,7 @@ export class Invariants {
         this.#wrong.set(key, fromMs)
         const reason = fleet.exists(address) ? "though it is not a candidate" : "which no Service has"
         if (nowMs - fromMs > boundMs)
-          return { invariant: "no-stranger", atMs: nowMs, text: `${host} answers for ${address} ${reason}` }
+          return { invariant: "only-candidates", atMs: nowMs, text: `${host} answers for ${address} ${reason}` }
       }
     }
     return undefined
@@ -300,8 +300,8 @@ export class Invariants {
       .filter((address) => !this.#isHealed(address))
       .map((address) => {
         const answering = fleet.hosts.filter((host) => fleet.answers(host, address))
-        const leader = fleet.scenario.policy === "sticky" ? "somebody" : fleet.order(address)[0]
-        return `${address} should be ${leader}'s and ${answering.join(", ") || "nobody"} answers`
+        const leader = fleet.scenario.policy === "sticky" ? "any node" : fleet.order(address)[0]
+        return `${address} should be ${leader}'s and ${answering.join(", ") || "no node"} answers`
       })
     return { invariant: "heals", atMs: fleet.nowMs(), text: wrong.join("; ") }
   }

@@ -10,7 +10,7 @@ import { RecordingHost } from "../../../support/liveness/recording-host.ts"
 import { ip } from "../../../support/arp/frames.ts"
 
 const vip = ip("192.0.2.200")
-const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", stranger: "02:00:00:00:00:ee" }
+const mac = { us: "02:00:00:00:00:02", next: "02:00:00:00:00:01", foreign: "02:00:00:00:00:ee" }
 const own: AddressElectionRank = { ip: vip, role: "own", ahead: [] }
 const handingOver: AddressElectionRank = { ip: vip, role: "handing-over", ahead: [] }
 const standby: AddressElectionRank = { ip: vip, role: "standby", ahead: ["next"] }
@@ -92,10 +92,10 @@ test("an announcement from an unknown MAC ends a hand-over", (t) => {
   const it = setUp()
   it.publish(own)
   it.publish(handingOver)
-  it.claim(mac.stranger)
+  it.claim(mac.foreign)
   it.pass(51)
   t.false(it.handsOver())
-  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, mac: mac.stranger, afterMs: 0 }])
+  t.deepEqual(it.handedOver(), [{ kind: "handed-over", ip: vip, mac: mac.foreign, afterMs: 0 }])
 })
 
 test("a node's own announcement, reflected by the segment, does not end a hand-over", (t) => {

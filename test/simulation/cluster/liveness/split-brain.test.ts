@@ -29,7 +29,7 @@ function history({ api }: Cluster): readonly string[] {
   const all = api.conditionSets.flatMap(({ services }) => services.get(key)?.condition.status ?? [])
   return all.filter((status, i) => status !== all[i - 1])
 }
-const other: ServiceCondition = { status: "True", reason: "Fine", message: "of somebody else" }
+const other: ServiceCondition = { status: "True", reason: "Fine", message: "from another controller" }
 
 for (const seed of [1, 2]) {
   test(`a gossip partition sets the condition with the Event's message until it heals (seed ${seed})`, async (t) => {
