@@ -84,7 +84,7 @@ const frrLevels: Readonly<Record<LogLevel, string>> = {
   none: "emergencies",
 }
 
-/** Connects to the FRR sidecar. MetalLB's environment variables override the file locations. */
+/** Creates the client for the FRR sidecar. MetalLB's environment variables override the default paths of FRR's files. */
 export function connectFrrSidecar(flags: FlagValues, logLevel: LogLevel, log: Log): FrrSidecarClient {
   const { FRR_CONFIG_FILE, FRR_RELOADER_PID_FILE, FRR_LOGGING_LEVEL, FRR_VTY_DIRECTORY } = process.env
   const configuration = FRR_CONFIG_FILE || "/etc/frr_reloader/frr.conf"

@@ -13,7 +13,7 @@ import { waitForShutdownSignal, type ShutdownCause } from "./signals.ts"
 import type { SpeakerConfig } from "../actors/speaker.ts"
 import type { ActorEnvironment } from "../supervision/environment.ts"
 
-/** The flags, log and ports that both daemons set up first. */
+/** The parsed flags, the logger and the HTTP ports. The controller and the speaker both set these up first. */
 export interface DaemonContext {
   readonly flags: FlagValues
   readonly log: Log
@@ -35,7 +35,9 @@ export interface DaemonContext {
   }
 }
 
-/** Describes a daemon without loading its code. */
+/**
+ * The role, description and flags of the controller or the speaker. They are available before the daemon's main code is loaded.
+ */
 export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
   readonly description: string

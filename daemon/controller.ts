@@ -44,7 +44,10 @@ import type { ActorRef } from "../supervision/reference.ts"
  * have hosted that API server, and the controller needs a working connection to learn of the failure.
  */
 const apiHealthCheckMs = 500
-/** How long the controller waits for its work to stop when it loses leadership. Pending API writes finish sooner. */
+/**
+ * How long the controller waits for its actors to stop after it loses leadership. It exceeds the time that pending API writes
+ * take.
+ */
 const standByWithinMs = 20_000
 
 /**
@@ -150,7 +153,7 @@ export async function runController(context: DaemonContext): Promise<number> {
       context,
       system,
       getNotReadyReason: async () => {
-        // A standby that takes over stays ready, so that it keeps serving webhooks.
+        // A controller that was ready as a standby stays ready when it becomes the leader, so that it keeps serving webhooks.
         isReady ||=
           !isAllocator ||
           (leadership.role() === "standby" ? isSynced : ((await readAllocatorMetrics())?.isReady ?? false))

@@ -20,18 +20,23 @@ export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "s
   return { shouldFence: mode === "fence", limits: { afterMs, atOnce: flags.number("dead-node-limit") } }
 }
 
-/** Exports the dead-node metrics, unless `status` is undefined. */
-export function exportDeadNodeMetrics(to: MetricsExporter, status: DeadNodesStatus | undefined): void {
+/** Exports the metrics about nodes that the controller considers dead. Does nothing if `status` is undefined. */
+export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNodesStatus | undefined): void {
   if (status === undefined) return
   const dead = status.nodes.filter(({ dead }) => dead).length
-  to.gauge(
+  exporter.gauge(
     "troupe_dead_nodes",
     "Nodes currently declared dead, based on reports from other speakers",
     [],
     toUnlabeledMetricSample(dead),
   )
-  to.counter("troupe_node_deaths_total", "Nodes that were declared dead", [], toUnlabeledMetricSample(status.deaths))
-  to.counter(
+  exporter.counter(
+    "troupe_node_deaths_total",
+    "Nodes that were declared dead",
+    [],
+    toUnlabeledMetricSample(status.deaths),
+  )
+  exporter.counter(
     "troupe_node_returns_total",
     "Nodes that were declared dead and recovered",
     [],

@@ -8,8 +8,8 @@ export interface NodeDrainControl {
 }
 
 /**
- * Serves `/debug/drain` on the debug socket. POST drains this node, DELETE undoes that, and all methods return the
- * status. POST fails if an address would be left unannounced, unless `force=true`.
+ * Serves `/debug/drain` on the debug socket. POST drains this node, so that it stops announcing addresses. DELETE ends the drain.
+ * Every method returns the drain status. POST fails if an address would be left unannounced, unless `force=true`.
  */
 export const createDrainHandler =
   ({ status, drain }: NodeDrainControl): HttpHandler =>
@@ -28,7 +28,7 @@ export const createDrainHandler =
     return after === undefined ? timeoutResponse : jsonResponse(after)
   }
 
-/** Serves the read-only `GET /debug/drain`. */
+/** Serves `GET /debug/drain`, which reports whether this node is drained of its Service addresses. */
 export const createDrainStatusHandler =
   (status: NodeDrainControl["status"]): HttpHandler =>
   async ({ method, path }) => {

@@ -3,12 +3,12 @@ import { UserError } from "../common/user-error.ts"
 
 let log: Log | undefined
 
-/** Sets the log for start-up errors. */
-export function setFatalErrorLogger(to: Log): void {
-  log = to
+/** Sets the logger to which fatal startup errors are written. */
+export function setFatalErrorLogger(logger: Log): void {
+  log = logger
 }
 
-/** The fatal startup errors whose wording matches MetalLB's. An error starts with one of these, then a colon and the cause. */
+/** The prefixes of fatal startup errors, worded as in MetalLB. In an error message, a colon and the cause follow the prefix. */
 const messages = [
   "failed to parse TLS configuration",
   "Unable to get namespace from pod service account data, please specify --namespace or METALLB_NAMESPACE",
@@ -16,12 +16,12 @@ const messages = [
 ]
 
 /**
- * Logs a UserError that ends the daemon.
+ * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
  * @throws the error with which `running` rejects, after logging it.
  */
-export async function logFatalError(running: Promise<number>): Promise<number> {
+export async function logFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {
-    return await running
+    return await daemonExitCode
   } catch (error) {
     if (error instanceof UserError) {
       const message = messages.find((prefix) => error.message.startsWith(`${prefix}: `))

@@ -20,7 +20,7 @@ const rotationMessages = {
 export interface GossipSecret {
   /** The initial gossip key, byte for byte as in the Secret. */
   readonly key: Promise<Uint8Array>
-  /** Returns the reason why there is no key yet, or undefined. */
+  /** Returns the reason why the gossip encryption key is not available yet, or undefined once it is. */
   readonly getWaitReason: () => string | undefined
   /** Starts watching the gossip key for changes, and calls `onChange` at each step of a key rotation. */
   readonly follow: (onChange: (keyring: GossipKeyring) => void) => void
@@ -71,8 +71,8 @@ export function loadGossipSecret(
   }
 
   /**
-   * Starts a key rotation whenever the gossip key changes. Watching the Secret is much faster than waiting for kubelet to
-   * update the mounted file. The watch is trusted only after the Secret's key has matched the mounted key once.
+   * Starts a key rotation whenever the gossip key changes. It watches the Secret, which is much faster than waiting for kubelet
+   * to update the mounted file. The Secret is used only after its key has once matched the key in the mounted file.
    */
   function follow(initial: Uint8Array, onChange: (keyring: GossipKeyring) => void): void {
     if (initial.length === 0 || stopped.signal.aborted) return

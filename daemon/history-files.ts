@@ -10,8 +10,8 @@ const maxQueuedCharacters = 4 * 1024 * 1024
 const maxReadBytes = 256 * 1024 * 1024
 
 /**
- * Stores the history in a current and a rotated file. Writes never block. Entries that a full or slow disk cannot take
- * are dropped and counted.
+ * Writes the event history to disk, in a current file and one rotated file. Writes never block. If the disk is full or too slow,
+ * entries are dropped and counted.
  */
 export class HistoryFileWriter implements HistoryFiles {
   readonly #file: string
@@ -57,8 +57,8 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   /**
-   * Reads the end of a history file, up to eight times the rotation size. A file can exceed that size, because it starts with
-   * a snapshot of the state of all Services.
+   * Reads the end of an event history file. The read limit is eight times the size at which files are rotated. A file can outgrow
+   * the rotation size, because it starts with a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {
@@ -112,7 +112,7 @@ export class HistoryFileWriter implements HistoryFiles {
     }
   }
 
-  /** Logs only the first of consecutive failures. */
+  /** Logs a failure to read or write the history file. Of several failures in a row, only the first is logged. */
   #logFailure(op: "read" | "write", thrown: unknown): void {
     if (!this.#isFailing)
       this.#log.warn(`cannot ${op} the history file; entries are kept in memory`, {

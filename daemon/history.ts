@@ -16,7 +16,7 @@ import { exportHistoryMetrics } from "./metrics/components.ts"
 import { queryActor, actorReplyTimeoutMs } from "./query-actor.ts"
 
 const maxWaitSeconds = 20
-/** How long to wait for the shutdown entry to be recorded. It is short, to fit in the Pod's termination grace period. */
+/** How long to wait for the shutdown to be recorded in the event history. It is short, to fit in the termination grace period. */
 const stoppingWithinMs = 200
 
 /** The daemon's access to its history, the record of past events that `troupe history` shows. */
@@ -24,7 +24,7 @@ export interface DaemonEventHistory {
   /** The history actor. Absent if the history is disabled. */
   readonly ref?: ActorRef<HistoryCommand>
   readonly handler: HttpHandler
-  readonly exportMetrics: (to: MetricsExporter) => Promise<void>
+  readonly exportMetrics: (exporter: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
   readonly recordCrash: (actor: string, reasons: string) => void
   /** Adds a shutdown entry to the history. Call it just before the actors stop. */
@@ -78,17 +78,17 @@ export function startEventHistory(
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
-    // The lines are already JSON, so they are not parsed again.
+    // Each history entry is stored as a line of JSON, so the lines are inserted into the response without parsing.
     return { status: 200, type: "application/json", body: `${header.slice(0, -1)},"entries":[${lines.join(",")}]}\n` }
   }
 
   return {
     ref: historyRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
-    async exportMetrics(to) {
+    async exportMetrics(exporter) {
       const createRequest = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
       const counts = await queryActor(system, historyRef, createRequest)
-      if (counts !== undefined) exportHistoryMetrics(to, counts)
+      if (counts !== undefined) exportHistoryMetrics(exporter, counts)
     },
     recordCrash(actor, reasons) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
@@ -118,8 +118,8 @@ function listSubnets(): readonly string[] {
 }
 
 /**
- * Parses the URL parameters of a history request, or returns an error message. A filter on this node's name matches all
- * entries.
+ * Parses the URL parameters of an event history request, or returns an error message. A filter for this node's own name is
+ * treated as matching every entry.
  */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)

@@ -2,12 +2,15 @@ import type { GossipKeyring } from "../cluster/messages.ts"
 import type { ClientClock } from "../kubernetes/client/time.ts"
 
 /**
- * The delay before a new gossip key becomes the primary key. By then every speaker has it, even one that waits for
- * kubelet's mount.
+ * The delay before a speaker starts to encrypt with a new gossip key. By then every speaker has that key, even a speaker that
+ * must wait for kubelet to update the mounted Secret.
  */
 const useAfterMs = 120_000
 const removeAfterMs = 300_000
-/** The maximum number of gossip keys in use. It is small, because an invalid packet is decrypted with every key in turn. */
+/**
+ * The maximum number of gossip keys that are installed at once. It is small, because each invalid packet costs one decryption
+ * attempt per key.
+ */
 const maxKeys = 4
 
 type RotationStep = "installed" | "primary" | "complete"
@@ -31,7 +34,7 @@ export class GossipKeyRotation {
     this.#onChange = onChange
   }
 
-  /** Returns true if `key` is the newest gossip key, which the latest rotation switches to. */
+  /** Returns true if `key` is the gossip key that the most recent key rotation introduced. */
   isTarget(key: Uint8Array): boolean {
     return Buffer.compare(key, this.#target) === 0
   }

@@ -20,7 +20,10 @@ export interface ControllerLeadership {
   readonly role: () => "leader" | "standby"
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
-  /** Returns true while this controller leads. It checks the clock, so it is false right after a long pause. */
+  /**
+   * Returns true while this controller is the leader. It checks whether the Lease has expired, so that a process that was paused
+   * for a long time does not act as the leader.
+   */
   readonly isLeading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
   readonly getNotReadyReason: () => string | undefined
@@ -36,8 +39,8 @@ interface LeadershipHandlers {
 }
 
 /**
- * Manages leadership with the Lease `troupe-controller`. If RBAC denies the Lease at the start, as MetalLB's role does,
- * the controller runs without election until the right is granted.
+ * Sets up leader election with the Lease `troupe-controller`. MetalLB's RBAC role does not allow access to that Lease. If access
+ * is denied at startup, the controller runs without leader election until access is granted.
  * @throws {UserError} if the lease duration is invalid.
  */
 export function createControllerLeadership(
@@ -122,7 +125,7 @@ export function createControllerLeadership(
   }
 }
 
-/** Wraps the API so that the controller's writes are dropped unless it is the leader. */
+/** Wraps the Kubernetes API client, so that writes are not sent while this controller is not the leader. */
 export function restrictWritesToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),
@@ -168,9 +171,9 @@ async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, sig
 }
 
 /**
- * Waits until RBAC allows this controller to use the Lease. Returns false if `signal` aborts first. A denial can be
- * temporary, for example while the API server starts. If it were final, two controllers could keep running without leader
- * election and assign an address twice.
+ * Waits until RBAC allows this controller to use the leader election Lease. Returns false if `signal` aborts first. The check is
+ * repeated, because a denial can be temporary, for example while the API server starts. Giving up would leave controllers without
+ * leader election, and two of them could assign the same address.
  */
 async function waitForLeaseAccess(cluster: ApiServerClient, namespace: string, signal: AbortSignal, log: Log) {
   for (let waitMs = accessRetryMs; !signal.aborted; waitMs = Math.min(2 * waitMs, maxAccessRetryMs)) {
@@ -180,7 +183,10 @@ async function waitForLeaseAccess(cluster: ApiServerClient, namespace: string, s
   return false
 }
 
-/** Derives the election timings in the proportions of Kubernetes' defaults: 15 s, 10 s and 2 s. */
+/**
+ * Derives the leader election timings from the lease duration. They keep the ratios of Kubernetes' defaults: a 15 s lease, a 10 s
+ * renew deadline, and a 2 s retry period.
+ */
 const deriveTimings = (leaseDurationMs: number) => ({
   leaseDurationMs,
   renewDeadlineMs: (leaseDurationMs * 2) / 3,

@@ -70,7 +70,7 @@ const clock = new Int32Array(new SharedArrayBuffer(4))
 /** While the log's pipe is full, a write is retried every `ms` milliseconds. After `max` waits, the line is dropped. */
 const waits = { ms: 5, max: 20 }
 
-/** Writes a line, and drops the rest if the pipe stays full or is closed. */
+/** Writes a log line to the file descriptor. If the pipe stays full or is closed, the unwritten part of the line is dropped. */
 function write(fd: number, text: string): void {
   let rest = Buffer.from(text)
   for (let waited = 0; rest.length > 0 && waited < waits.max; ) {

@@ -6,8 +6,8 @@ const minMib = 128
 export const estimateSpeakerMemoryMib = (serviceCount: number): number => (serviceCount > 1_000 ? 192 : minMib)
 
 /**
- * Returns a warning if the Pod's memory limit is too low. Such a speaker is not OOM-killed: it thrashes on its own code
- * pages.
+ * Returns a warning if the speaker Pod's memory limit is too low. With such a limit, the speaker is not OOM-killed but becomes
+ * very slow, because the kernel keeps evicting its code from memory.
  */
 export function checkMemoryLimit(limitBytes: number): string | undefined {
   // 0 means that the limit is unknown.

@@ -77,9 +77,9 @@ export class DiagnosticProbeHandler {
     return jsonResponse(probed.observations)
   }
 
-  metrics(to: MetricsExporter): void {
+  metrics(exporter: MetricsExporter): void {
     exportProbeRequestMetrics(
-      to,
+      exporter,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )
   }

@@ -24,7 +24,7 @@ export async function connectToCluster({ flags }: DaemonContext): Promise<ApiSer
   return cluster.value
 }
 
-/** The parts in which the controller and the speaker differ. */
+/** The options for running a daemon until shutdown. The controller and the speaker each supply their own. */
 export interface DaemonRunOptions {
   readonly context: DaemonContext
   readonly system: ActorSystem
@@ -38,8 +38,8 @@ export interface DaemonRunOptions {
   /** HTTP handlers that are served on the debug Unix socket, and to loopback clients on the health port. */
   readonly handlers: readonly HttpHandler[]
   /**
-   * HTTP handlers that authorize requests on the health port before `handlers` run. Every local user can connect to that
-   * port. The debug socket does not need them, because only its owner can open it.
+   * HTTP handlers that authorize requests to the health port, to which every local user can connect. They run before `handlers`.
+   * They are not used on the debug socket, which only its owner can open.
    */
   readonly guards?: readonly HttpHandler[]
   /** Handlers that change state. Only the debug socket serves them. */
@@ -48,7 +48,10 @@ export interface DaemonRunOptions {
   readonly beforeStop: () => Promise<void>
 }
 
-/** Opens the remaining ports, and runs until a signal arrives or the root supervisor fails. Returns the exit code. */
+/**
+ * Opens the daemon's metrics, debug and profiling ports. Then runs until a termination signal arrives or the actor system fails.
+ * Returns the exit code.
+ */
 export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<number> {
   const { context, system } = options
   const { log } = context
@@ -115,12 +118,12 @@ function hasCpuLimit(): boolean {
 const startCheckMs = 500
 const maxStartMs = 20_000
 /**
- * A daemon counts as still starting while it uses more than this fraction of a CPU core. Even with a CPU limit of 50m,
- * startup uses more.
+ * The CPU usage, as a fraction of one core, above which a daemon is considered to be still starting. Startup exceeds this value
+ * even with a CPU limit of 50m.
  */
 const busyShare = 0.03
 
-/** Calls `action` when this process is no longer busy with its start. */
+/** Calls `action` once startup has finished, which is detected by a drop in the CPU usage of this process. */
 function runAfterStartup(action: () => void): void {
   const before = process.cpuUsage()
   setTimeout(() => {
@@ -130,7 +133,9 @@ function runAfterStartup(action: () => void): void {
   }, startCheckMs).unref()
 }
 
-/** Restricts a handler to local processes and port forwarding, because it reveals Services, pools and peers. */
+/**
+ * Restricts an HTTP handler to local clients, including port forwarding, because its responses reveal Services, pools and peers.
+ */
 const restrictToLocalClients =
   (handler: HttpHandler): HttpHandler =>
   (request) =>

@@ -12,8 +12,8 @@ export interface ShutdownCause {
 const shutdownTimeoutMs = 15_000
 
 /**
- * Resolves on the first termination signal. Repeated signals are ignored for 15 s, so that they do not interrupt the
- * handover.
+ * Resolves on the first termination signal. Further signals are ignored for 15 s, so that they do not interrupt a graceful
+ * shutdown.
  */
 export function waitForShutdownSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
   return new Promise((resolve) => {

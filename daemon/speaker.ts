@@ -100,8 +100,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   )
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const frr = backend.kind === "frr-k8s" ? api.frrK8s({ namespace: backend.namespace, nodeName }) : sidecar
-  // Removes an FRRConfiguration left by the frr-k8s backend. Otherwise FRR and this speaker would compete for the
-  // session.
+  // Delete any FRRConfiguration that the frr-k8s backend left behind. Otherwise FRR and this speaker would both try to open the
+  // same BGP session.
   const frrK8sNamespace = flags.text("frrk8s-namespace")
   if (backend.kind !== "frr-k8s" && frrK8sNamespace !== "")
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
@@ -248,8 +248,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
 const kubeletPort = 10_250
 
 /**
- * Returns the ports on which other nodes are probed. Routine probes use the health port: it listens only on loopback,
- * so the kernel refuses the connection and no program is disturbed.
+ * Returns the TCP ports to which this speaker connects to test whether other nodes are reachable. Routine tests use the health
+ * port. That port listens only on loopback, so the other node's kernel refuses the connection without involving any program.
  */
 const getProbePorts = (flags: FlagValues, gossipPort = 7946) => ({
   routine: flags.number("health-probe-port") || 17_472,
@@ -313,7 +313,7 @@ function configureThreads(
   return { layer2: createThreadEntry("layer2", layer2), observer: createThreadEntry("probe", observer) }
 }
 
-/** Validates an interface pattern. An empty pattern matches nothing. */
+/** Reads and validates a flag that holds a regular expression for interface names. An empty value matches no interface. */
 function readInterfacePattern(flags: FlagValues, flag: string, field: InterfacePatternField): string {
   const pattern = flags.text(flag)
   const compiled = compileInterfacePattern(field, pattern)

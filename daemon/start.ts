@@ -9,10 +9,12 @@ export interface DaemonProgram extends DaemonDefinition {
   readonly run: (context: DaemonContext) => Promise<number>
 }
 
-/** Runs a daemon and then exits the process. Most of its code is loaded after the health port is open. */
+/**
+ * Runs the controller or the speaker, and then exits the process. The health port is opened before most of the code is loaded.
+ */
 export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
   try {
-    // Exits at once, because the termination grace period is short.
+    // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
     process.exit(await logFatalError(runDaemon(program, args)))
   } catch (error) {
     if (!(error instanceof UserError)) throw error

@@ -30,8 +30,8 @@ export function readWebhookMode(flags: FlagValues): WebhookMode {
 }
 
 export interface WebhookServer {
-  readonly exportMetrics: (to: MetricsExporter) => void
-  /** Returns the metrics of the certificate rotator. */
+  readonly exportMetrics: (exporter: MetricsExporter) => void
+  /** Returns the work queue metrics of the task that renews the webhook's TLS certificate. */
   readonly listWorkQueues: () => readonly WorkQueueMetrics[]
   /** In a Pod, keeps serving until the webhook's Service has stopped sending requests here. Call it after SIGTERM. */
   readonly drain: () => Promise<void>
@@ -44,14 +44,14 @@ export interface WebhookServer {
  */
 const drainMs = 3_000
 
-// The size limit of a webhook request. The API server sends an object together with its old version, and a list of
-// BGPPeers to convert may be larger still.
+// The size limit of a webhook request. It is large, because a request contains both the new and the old version of an object, or
+// a whole list of BGPPeers to convert.
 const bodyLimitBytes = 16 * 1024 * 1024
 const bodyBudgetBytes = 2 * bodyLimitBytes
 
 /**
- * Serves the webhooks once a certificate exists. Failures are logged and retried, and never block allocation. Returns
- * undefined in mode `disabled`.
+ * Starts the webhook server, which listens once a TLS certificate exists. Failures are logged and retried, and never block the
+ * allocation of IP addresses. Returns undefined if `mode` is `disabled`.
  */
 export function startWebhooks(
   mode: WebhookMode,
@@ -86,10 +86,10 @@ export function startWebhooks(
     : startRotation(cluster, flags, namespace, use, log)
   const certificates = rotation ?? watchCertificateFiles(flags.text("cert-dir"), undefined, use, log)
   return {
-    exportMetrics(to) {
-      instrumented.exportMetrics(to)
+    exportMetrics(exporter) {
+      instrumented.exportMetrics(exporter)
       exportWebhookOutcomeMetrics(
-        to,
+        exporter,
         handlers.counts().map(({ path, outcome, count }) => [[path, outcome], count]),
       )
     },

@@ -21,7 +21,10 @@ export async function applyLabPoolsAndPeer(lab: Lab): Promise<void> {
   for (const object of buildLabConfiguration(lab.layout, lab.hasRouter)) await lab.kube.apply(object)
 }
 
-/** Waits until every running speaker has all others in its member list. Before that, they may elect different leaders. */
+/**
+ * Waits until every running speaker has all other speakers in its gossip member list. Until then, speakers may disagree about
+ * which node announces an address.
+ */
 export function waitForGossipConvergence(lab: Lab): Promise<string> {
   const names = lab.layout.nodes.map(({ name }) => name).filter((name) => lab.processes.isRunning(name))
   return pollUntil("gossip to converge", 30_000, async () => {
@@ -67,7 +70,7 @@ async function readServiceAddresses(lab: Lab, name: string): Promise<readonly st
   return found === undefined ? [] : getServiceIps(found)
 }
 
-/** Waits until the client's request succeeds, and returns the response. */
+/** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
 export function waitForHttpResponse(lab: LabNetworkAccess, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
@@ -96,7 +99,7 @@ export function waitForArpReply(
   )
 }
 
-/** Waits until `node` answers for the address. */
+/** Waits until `node` answers the ARP or NDP requests for `ip`. */
 export function waitForNodeToAnswer(lab: LabNetworkAccess, ip: string, node: string): Promise<string> {
   return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,

@@ -3,7 +3,7 @@ import { runProgram } from "./run.ts"
 
 export interface LabClientResponse {
   readonly ok: boolean
-  /** The response body or the error message. */
+  /** The response body if the request succeeded. Otherwise the error message. */
   readonly text: string
   readonly ms: number
 }
@@ -13,11 +13,11 @@ export interface LabClient {
   request(ip: string, timeoutSeconds: number): Promise<LabClientResponse>
   /** Returns the MAC address in the neighbor cache, or undefined if there is no entry. */
   getLearnedMac(ip: string): Promise<string | undefined>
-  /** Deletes the entry, so that the next request starts with ARP or NDP. */
+  /** Deletes `ip` from the client's neighbor cache, so that the next HTTP request must resolve it by ARP or NDP. */
   forgetMac(ip: string): Promise<void>
 }
 
-/** Returns the client that runs curl in a network namespace. */
+/** Returns a lab client that sends its HTTP requests with curl, from the client host's network namespace. */
 export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
   request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
@@ -29,7 +29,7 @@ export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
   },
 })
 
-/** Runs curl in the client's network namespace. */
+/** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
 export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabClientResponse> {
   const startMs = performance.now()
   const result = await runProgram("ip", [

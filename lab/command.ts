@@ -74,8 +74,8 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
 }
 
 /**
- * Makes sure that this process can create network namespaces, if possible. Returns undefined on success. Otherwise the lab
- * must simulate its network, and the result tells the user how to get a real one.
+ * Tries to give this process the right to create network namespaces. Returns undefined on success. Otherwise returns advice for
+ * the user, and the lab must use a simulated network.
  */
 async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | undefined> {
   const access =

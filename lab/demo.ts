@@ -67,7 +67,7 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   await router?.end()
 }
 
-/** Runs the step that creates a dual-stack Service in a lab or cluster, and returns the Service's addresses. */
+/** Runs a demo step that creates a dual-stack Service. Returns the addresses that the Service was assigned. */
 export async function runCreateServiceStep<Target>(
   step: ScenarioStepRunner,
   target: Target,
@@ -119,7 +119,8 @@ async function runBgpSteps(lab: Lab, step: ScenarioStepRunner, victim: string) {
         `${observed.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
       )
     })
-  // A crash causes one graceful restart with the native backend, and none with FRR, whose sessions outlive the speaker.
+  // With the native BGP backend, each crash causes one graceful restart. With FRR it causes none, because FRR keeps the sessions
+  // up while the speaker is down.
   const restartsPerCrash = lab.bgp === "native" ? 1 : 0
   const victims = [
     ["the BGP session's actor", "/speaker/bgp/router"],
@@ -134,8 +135,8 @@ async function runBgpSteps(lab: Lab, step: ScenarioStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that the crashes changed no route on the router. Then deletes the Service, to prove that BIRD does log route
-     * changes.
+     * Checks that crashing the speakers' actors changed no route on the BIRD router. Then deletes the Service as a control, to
+     * prove that BIRD's log does show route changes.
      */
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))

@@ -9,7 +9,7 @@ import { isOnLabSegment, getServiceIps } from "./observe.ts"
 /** Time limit for a fail-over. */
 const failoverTimeoutMs = 15_000
 
-/** Returns the failures that the lab's page can inject: a killed speaker, a cut link, and cut gossip. */
+/** Creates the fault injector for the lab's dashboard. It can kill a speaker, take a node's link down, or block its gossip. */
 export function createFaultInjector(lab: Lab): FaultInjector {
   const cut = { link: new Set<string>(), gossip: new Set<string>() }
   const { nodes } = lab.layout

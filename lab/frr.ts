@@ -17,7 +17,7 @@ const getFrrDirectories = (lab: LabLayout, node: string) => ({
   sharedDirectory: `${lab.directory}/${node}-frr-reloader`,
 })
 
-/** Prepares FRR's files on a node, and returns zebra, bgpd and the reloader. */
+/** Prepares FRR's files for a lab node. Returns the commands that run zebra, bgpd and FRR's configuration reloader there. */
 export async function defineFrrPrograms(
   lab: LabLayout,
   { name, namespace }: LabHost,
@@ -44,7 +44,7 @@ export async function defineFrrPrograms(
   })
   return [
     defineDaemon("zebra"),
-    // bgpd does not listen, as in MetalLB's Pods.
+    // Port 0 stops bgpd from accepting incoming BGP connections, as in MetalLB's Pods.
     defineDaemon("bgpd", "-p", "0"),
     { name: `${name}-reloader`, ...buildFrrReloaderCommand(sharedDirectory, frrDirectory) },
   ]
@@ -66,7 +66,7 @@ export const buildFrrReloaderCommand = (
   ],
 })
 
-/** Adds the environment variables of FRR mode to a speaker. */
+/** Returns the speaker's command with the environment variables that make it use FRR for BGP. */
 export function withFrrMode(lab: LabLayout, speaker: SupervisedProgram): SupervisedProgram {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [

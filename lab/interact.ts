@@ -9,7 +9,10 @@ import { buildService, systemNamespace } from "./objects.ts"
 import { type LabState, readLabState } from "./observe.ts"
 import { listSuggestedLabCommands } from "./view.ts"
 
-/** Shows `troupe top` with the lab's keys, or prints changes if there is no terminal. Returns the exit code. */
+/**
+ * Shows the `troupe top` screen with the lab's keyboard shortcuts. Without a terminal, prints changes as text instead. Returns
+ * the exit code.
+ */
 export async function runInteractiveLab(
   lab: Lab,
   screen: Pick<LabScreenExtension, "banner" | "listen">,

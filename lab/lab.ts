@@ -20,7 +20,7 @@ import {
 import { isBirdInstalled, defineBirdProgram } from "./router.ts"
 import { createCleanupFunction } from "./run.ts"
 
-/** A running lab. */
+/** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
 export interface Lab {
   readonly layout: LabLayout
   readonly kube: KubeClient
@@ -122,7 +122,9 @@ export async function startLab(
   }
 }
 
-/** Loads the speaker's code only where it runs in this process. */
+/**
+ * Creates the lab's simulated network. The speaker's code is imported here, because only a simulation runs it in this process.
+ */
 async function startSimulation(layout: LabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")

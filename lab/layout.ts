@@ -20,7 +20,7 @@ export interface LabLayout {
   readonly subnets: typeof subnets
 }
 
-/** A machine of the lab, with its network namespace and its addresses on the segment. */
+/** A virtual host in the lab, such as a node or the router, with its network namespace and its IP addresses. */
 export interface LabHost {
   /** The host name, such as `node-1`. */
   readonly name: string
@@ -30,12 +30,12 @@ export interface LabHost {
 }
 
 const subnets = {
-  /** Nodes, client and router on one Ethernet segment. */
+  /** The subnet of the Ethernet segment that the nodes, the client and the router share. */
   lan: { cidr: "192.0.2.0/24", length: 24, length6: 64 },
-  /** Unused addresses of the segment, for layer 2 pools. */
+  /** The address ranges for layer 2 pools. They are unused parts of the nodes' subnets. */
   layer2: "192.0.2.128/25",
   layer2v6: "2001:db8:1::200/119",
-  /** Addresses outside the segment, for BGP pools. */
+  /** The address ranges for BGP pools. They are outside the nodes' subnets. */
   bgp: "198.51.100.0/24",
   bgp6: "2001:db8:2::/64",
   /** A point-to-point link between the client and the router, in addition to the shared Ethernet segment. */
@@ -53,7 +53,7 @@ export const apiServerRelayPort = 6443
 
 /** Computes the names and addresses of a lab with this many nodes. */
 export function createLabLayout(name: string, nodes: number): LabLayout {
-  /** Creates a host whose addresses end in `last`, such as `192.0.2.11` and `2001:db8:1::11`. */
+  /** Creates a lab host. `last` is the last part of its IP addresses: 11 gives `192.0.2.11` and `2001:db8:1::11`. */
   const host = (short: string, last: number): LabHost => ({
     name: short,
     namespace: `troupe-${name}-${short}`,
@@ -72,7 +72,7 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   }
 }
 
-/** Lists the switch, the client, the router and the nodes. */
+/** Returns all hosts of the lab: the switch, the client, the router and the nodes. */
 export const listLabHosts = (lab: LabLayout): readonly LabHost[] => [lab.switch, lab.client, lab.router, ...lab.nodes]
 
 export const getKubeconfigPath = (lab: LabLayout): string => `${lab.directory}/kubeconfig`

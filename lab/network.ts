@@ -15,7 +15,7 @@ export async function buildLabNetwork(lab: LabLayout): Promise<void> {
     await runIpBatch(node.namespace, [
       `route add ${wan.cidr} via ${lab.router.address}`,
       `route add ${wan6.cidr} via ${lab.router.address6}`,
-      // Local routes make the node accept Service addresses, in place of kube-proxy.
+      // The lab has no kube-proxy, so add local routes that make the node accept packets for Service addresses.
       `route add local ${layer2} dev lo`,
       `route add local ${bgp} dev lo`,
       `route add local ${layer2v6} dev lo`,
@@ -27,13 +27,14 @@ export async function buildLabNetwork(lab: LabLayout): Promise<void> {
 }
 
 /**
- * Creates a namespace for each host on one segment, and the link between client and router.
+ * Creates a network namespace for each lab host, and connects the hosts to one Ethernet segment. Also creates the direct link
+ * between the client and the router.
  * @throws {UserError} if a namespace or link cannot be created.
  */
 export async function connectLabHosts(lab: LabLayout, hosts: readonly LabHost[]): Promise<void> {
   for (const host of hosts) {
-    // `ip netns add` switches back to the network namespace that it started in. Inside a user namespace, it is not allowed to
-    // switch back to the machine's network namespace, so `unshare` starts it in a temporary one.
+    // When `ip netns add` finishes, it switches back to its original network namespace. A process in a user namespace may not
+    // switch to the machine's network namespace, so `unshare` runs the command in a temporary one.
     const added = await runProgram("unshare", ["--net", "ip", "netns", "add", host.namespace])
     if (added.code !== 0)
       throw new UserError(`cannot create the network namespace ${host.namespace}: ${getFirstLine(added.error)}`)

@@ -73,7 +73,7 @@ export const buildLayer2Pool = (name: string, addresses: readonly string[]): Lab
   buildCustomResource("v1beta1", "L2Advertisement", name, { ipAddressPools: [name] }),
 ]
 
-/** Returns a layer 2 pool and, if there is a router, a BGP pool and the peer. */
+/** Returns the lab's MetalLB resources: a layer 2 pool and, if the lab has a router, a BGP pool and a BGPPeer. */
 export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKubernetesObject[] {
   const layer2 = buildLayer2Pool("segment", ["192.0.2.200-192.0.2.219", "2001:db8:1::200-2001:db8:1::21f"])
   if (!hasRouter) return layer2

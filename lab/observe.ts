@@ -2,7 +2,7 @@ import type { LabKubernetesObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
 import { type RouterRoute, readRouterRoutes } from "./router.ts"
 
-/** What the lab's client gets from each Service address, and the routes that the lab's router has. */
+/** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
 export interface LabState {
   readonly services: readonly ServiceReachability[]
   readonly routes: readonly RouterRoute[]
@@ -12,14 +12,16 @@ export interface ServiceReachability {
   readonly name: string
   /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
-  /** The node whose MAC the client's neighbor cache has for the address. Only layer 2 addresses have one. */
+  /**
+   * The node whose MAC address the lab's client has cached for this Service address. Undefined unless it is a layer 2 address.
+   */
   readonly arp: string | undefined
   /** The body of the HTTP response that the client got from the address, or the error message. */
   readonly answer: string | undefined
   readonly ok: boolean
 }
 
-/** Sends a request to every Service address, and reads the router's table. */
+/** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
 export async function readLabState(lab: Lab): Promise<LabState> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
@@ -54,7 +56,7 @@ async function observeService(
   }
 }
 
-/** Returns true for an address in the subnets of the lab's segment. */
+/** Returns true if `ip` is in the IPv4 or IPv6 subnet that the lab's nodes share. */
 export const isOnLabSegment = (ip: string | undefined): ip is string =>
   ip?.startsWith("192.0.2.") === true || ip?.startsWith("2001:db8:1::") === true
 

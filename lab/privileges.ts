@@ -26,10 +26,13 @@ const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`
 
-/** Returns true after `restartInUserNamespace`. */
+/** Returns true if `restartInUserNamespace` has started this process in a Linux user namespace. */
 export const isInUserNamespace = (): boolean => process.env[userNamespaceVariable] !== undefined
 
-/** Tests access by creating namespaces, because containers and security modules can forbid them in ways that no setting shows. */
+/**
+ * Detects whether this process can create network namespaces, by trying it. Reading settings is not enough, because containers
+ * and security modules can also forbid it.
+ */
 export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAccess> {
   if (isInUserNamespace()) return { kind: "direct" }
   if (process.platform !== "linux") return { kind: "unavailable", advice: "run the lab on Linux" }

@@ -20,10 +20,10 @@ interface InlineProgram {
   readonly start: (logFile: string) => RunningProgram
 }
 
-/** One run of a program. */
+/** A handle to a program that the lab has started. A restart of the program creates a new handle. */
 export interface RunningProgram {
   readonly pid?: number | undefined
-  /** Resolves with the signal or the exit code, as text. */
+  /** Resolves when the program has ended, with its exit code or the name of the signal that killed it. */
   readonly ended: Promise<string>
   kill(signal: NodeJS.Signals): void
 }
@@ -34,7 +34,7 @@ export const buildTroupeCommand = (...args: readonly string[]): Pick<SupervisedP
   args: [main, ...args],
 })
 
-/** The supervised programs, by name. */
+/** Starts, restarts and stops the lab's programs, which it identifies by name. */
 export interface ProcessSupervisor {
   /** Starts the program, and restarts it whenever it exits. */
   start(program: SupervisedProgram | InlineProgram): void
@@ -74,7 +74,7 @@ export function createProcessSupervisor(
     const logFile = `${directory}/${program.name}.log`
     const child = "start" in program ? program.start(logFile) : spawnProgram(program, logFile)
     entry.child = child
-    // Lets the next lab of this name clean up if this one is killed.
+    // Write a PID file. If this lab is killed, the next lab with the same name uses the file to kill leftover processes.
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
     on.changed?.(program.name, true)

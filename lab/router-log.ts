@@ -10,7 +10,7 @@ export interface BirdLogEvents {
   readonly restarts: number
 }
 
-/** Returns a function that reads all events logged since this call. */
+/** Starts watching the BIRD router's log. The returned function reads the events that were logged since the watch started. */
 export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () => BirdLogEvents {
   const file = getRouterLogPath(lab)
   const from = fs.statSync(file).size
@@ -18,8 +18,8 @@ export function watchRouterLog(lab: LabLayout, prefixes: readonly string[]): () 
 }
 
 /**
- * Parses lines such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` is an import and `<` an export. Every verb
- * except `ignored` is a change.
+ * Parses lines of BIRD's log, such as `node1.ipv4 > added [best] 198.51.100.1/32`. `>` marks an imported route, and `<` an
+ * exported one. Such a line counts as a route change unless its action is `ignored`.
  */
 export function parseBirdLogEvents(text: string, prefixes: readonly string[]): BirdLogEvents {
   const changes: string[] = []

@@ -68,10 +68,10 @@ export async function readKernelNextHops(lab: LabLayout, prefix: string): Promis
 }
 
 /** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
-export function parseBirdRoutes(out: string): readonly RouterRoute[] {
+export function parseBirdRoutes(birdcOutput: string): readonly RouterRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined
-  for (const line of out.split("\n")) {
+  for (const line of birdcOutput.split("\n")) {
     prefix = /^([\da-f][\da-f.:]*\/\d+)\s/.exec(line)?.[1] ?? prefix
     const via = /^\s+via (\S+)/.exec(line)?.[1]
     if (prefix === undefined || via === undefined) continue

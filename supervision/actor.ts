@@ -44,8 +44,8 @@ export interface ChildActorSpec<Config, State, Message, ParentMessage = never> {
   readonly shutdownMs?: number
   readonly mailbox?: MailboxLimits
   /**
-   * Builds the message that tells the parent that the child has started or restarted, so that it can send the child its
-   * state.
+   * Builds the message that notifies the parent actor each time this child starts or restarts. The parent can then send the child
+   * the state that it needs.
    */
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
@@ -56,7 +56,7 @@ export interface MailboxLimits {
   readonly overflow: "drop-newest" | "drop-oldest"
 }
 
-/** An actor in a worker thread of its own. Crash, exit and hang of the worker are crashes of the actor. */
+/** Describes an actor that runs in its own worker thread. If the thread crashes, exits or hangs, the actor counts as crashed. */
 export interface ThreadActorSpec<Message, ParentMessage = never> {
   readonly id: string
   readonly entry: ThreadEntryPoint<Message>
@@ -79,7 +79,7 @@ export type ThreadEntryPoint<Message> =
   | { readonly kind: "module"; readonly url: string; readonly config: unknown }
   | { readonly kind: "inline"; readonly actor: Actor<unknown, unknown, Message>; readonly config: unknown }
 
-/** Describes how one incarnation of an actor ended. An incarnation lasts from a start or restart to the next exit. */
+/** Describes how one run of an actor ended. A run lasts from a start or restart to the next exit. */
 export type ActorExit = {
   readonly path: string
   readonly uid: number
@@ -91,9 +91,9 @@ export type ActorExit = {
   readonly error?: string
 }
 
-/** The reason that an `ask` got no reply. */
+/** The reason why a request to an actor got no reply: the request timed out, or the actor exited. */
 export type ActorRequestFailure = { readonly kind: "timeout" } | { readonly kind: "exit"; readonly exit: ActorExit }
-/** The reply to an `ask`, or the reason that none arrived. */
+/** The result of a request to an actor: its reply, or the reason why none arrived. */
 export type ActorRequestResult<R> = Result<R, ActorRequestFailure>
 
 /** An actor's access to the runtime: messages, children, timers and the environment. */
@@ -132,7 +132,7 @@ export interface Context<Message> {
   }
 }
 
-/** A log level. */
+/** The severity of a log message, which is also the name of the logger's method for it. */
 export type LogSeverity = Exclude<keyof Log, "isDebugEnabled">
 
 /** A structured logger. */

@@ -55,7 +55,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
   readonly context: ActorContext
   #state: unknown
   #hasStarted = false
-  /** True while a promise of `start` or `receive` is pending. */
+  /** True while the actor's asynchronous `start` or `receive` function has not finished. */
   #isInFlight = false
   #isQueued = false
   #isStopRequested = false
@@ -269,8 +269,8 @@ export class ActorInstance extends NactActor implements RunnableTask {
   }
 
   /**
-   * Handles an actor's `start` function that finished after the shutdown timeout. `stop` must still run to release its
-   * resources.
+   * Handles an actor whose `start` function finished only after the shutdown timeout. The actor's `stop` function is still
+   * called, to release its resources.
    */
   #onLateStart(state: unknown): void {
     this.#state = state

@@ -9,7 +9,7 @@ interface Watch {
   cancel: CancelFunction
 }
 
-/** Implements `Context` for one incarnation of an actor. */
+/** Gives an actor access to the runtime, such as messages and timers. Each start or restart of the actor gets a new context. */
 export class ActorContext implements Context<unknown> {
   readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>

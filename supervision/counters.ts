@@ -34,9 +34,9 @@ export type DeadLetterReason =
   | "stale"
   | "stopped"
   | "mailbox-full"
-  /** The flow control window to the other thread is full. */
+  /** Too many messages to the recipient's thread are still unacknowledged. */
   | "thread-busy"
   /** The message contains a value that cannot cross threads, such as a function. */
   | "not-cloneable"
-  /** A reply arrived after its `ask` had timed out. */
+  /** A reply arrived after the request for it (`ask`) had timed out. */
   | "late-reply"

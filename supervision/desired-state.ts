@@ -19,10 +19,10 @@ export interface DesiredStateUpdate<Header, Key, Value> {
   readonly owner: ActorRef<DesiredStateResyncRequest>
   /** The name of this desired state. One actor can publish several desired states under different names. */
   readonly topic: string
-  /** The version that this update applies to. Absent if the update is the full state. */
+  /** The version of the desired state that the recipient must have to apply this update. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The global part of the state, as opposed to the per-key `entries`. Absent if it is unchanged. */
+  /** The settings that belong to the whole desired state, and not to one key. Absent if they are the same as in `baseVersion`. */
   readonly header?: Header
   /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -44,8 +44,8 @@ export interface SavedDesiredState<Header, Key, Value> {
 export const stateVersionCheckIntervalMs = 10_000
 
 /**
- * A versioned key-value state that one actor owns and sends to other actors as incremental updates. Do not mutate a header or
- * a value after setting it.
+ * A versioned key-value map that one actor owns and replicates to other actors with incremental updates. The `header` holds
+ * settings that belong to no single key. Do not mutate the header or a value after setting it.
  */
 export class DesiredState<Header, Key, Value> {
   readonly #origin: Pick<DesiredStateUpdate<Header, Key, Value>, "owner" | "topic">
@@ -62,12 +62,14 @@ export class DesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The global part of the state, as opposed to the per-key `entries`. Undefined before the first `commit` or `restore`. */
+  /**
+   * The settings that belong to the whole desired state, and not to one key. Undefined before the first `commit` or `restore`.
+   */
   get header(): Header | undefined {
     return this.#header
   }
 
-  /** True once `commit` has produced the first update. */
+  /** True once the first version of the desired state has been created with `commit`. */
   get isPublished(): boolean {
     return this.#version > 0
   }
@@ -82,7 +84,10 @@ export class DesiredState<Header, Key, Value> {
     this.#changes.set(key, value)
   }
 
-  /** Returns the update for all changes since the last commit, or undefined if there are none. The first update is full. */
+  /**
+   * Creates the next version of the desired state, and returns an update with the changes since the previous version. Returns
+   * undefined if nothing has changed. The first update contains the whole state.
+   */
   commit(header: Header): DesiredStateUpdate<Header, Key, Value> | undefined {
     const entries = this.#changes
     const hasNewHeader = !isDeepStrictEqual(header, this.#header)
@@ -134,15 +139,15 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The global part of the state, as opposed to the per-key `entries`. Undefined before the first full update. */
+  /** The settings that belong to the whole desired state, and not to one key. Undefined until the first full update arrives. */
   get header(): Header | undefined {
     return this.#header
   }
 
   /**
-   * Applies an update, and returns the keys that changed with their previous values. Returns undefined if the update carries
-   * only a version number. If an earlier update was missed, keeps the current state, asks the owning actor for the full
-   * state, and returns undefined.
+   * Applies an update to this replica, and returns the changed keys with their previous values. Returns undefined if the update
+   * carries only a version number. If an earlier update was missed, this update is ignored: the replica requests the full state
+   * from the owning actor, and returns undefined.
    */
   apply(
     update: DesiredStateUpdate<Header, Key, Value>,
@@ -152,7 +157,8 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // Request the full state only once per gap. If that request is lost, the next periodic version check repeats it.
+      // After a missed update, request the full state only once. If that request is lost, the next periodic version check repeats
+      // it.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined
@@ -171,7 +177,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return previous
   }
 
-  /** Returns a copy of the state, or undefined before the first full update. */
+  /** Returns a copy of the replicated desired state, or undefined if no full update has arrived yet. */
   save(): SavedDesiredState<Header, Key, Value> | undefined {
     return this.#header === undefined ? undefined : { header: this.#header, entries: new Map(this.#entries) }
   }

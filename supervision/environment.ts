@@ -20,8 +20,8 @@ export interface ActorEnvironment {
   /** Requests or releases real-time priority for this thread. Absent if unsupported. */
   readonly realTime?: (isEnabled: boolean) => void
   /**
-   * If true, each runnable actor is scheduled separately. The simulator sets this, so that its seed determines their
-   * order.
+   * If true, each actor that has work to do is scheduled as a separate task. The simulator sets this, so that its random seed
+   * determines the order in which actors run.
    */
   readonly shouldInterleave?: boolean
 }
@@ -40,8 +40,8 @@ export interface Clock {
 /** One-shot timers. */
 export interface Timers {
   /**
-   * Calls `run` after the delay. As an optimization, `run` may return `"settled"` to say that it started no asynchronous
-   * work. Threads that run on `io/poll-loop.ts` then skip an iteration of Node's event loop.
+   * Calls `run` after the delay. `run` may return `"settled"` to declare that it started no asynchronous work. Threads that use
+   * the custom event loop in `io/poll-loop.ts` then save time by not running Node's event loop afterwards.
    */
   after(delayMs: number, run: () => unknown): CancelFunction
 }
@@ -166,7 +166,7 @@ export interface TcpHandlers {
   data(bytes: Uint8Array): void
   /** Called when the send buffer has drained after `send` returned false. */
   drained?(): void
-  /** Called when the peer has closed its direction. Without this handler, our direction is closed too. */
+  /** Called when the peer has finished sending (FIN). Without this handler, the local side of the connection is closed too. */
   ended?(): void
   /** Called once when the connection has closed. `error` is absent after an orderly close. */
   closed(error?: NetworkError): void
@@ -181,7 +181,7 @@ export interface TcpConnection {
   readonly remote: Endpoint
   /** Queues the bytes. Returns false if the caller should wait for `drained`. */
   send(bytes: Uint8Array): boolean
-  /** Sends the queued bytes, then closes our direction. */
+  /** Sends the queued bytes, and then closes the sending side of the TCP connection (FIN). */
   end(): void
   /** Closes both directions immediately. */
   destroy(): void
@@ -206,7 +206,7 @@ export interface PacketSocketApi {
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => Outcome<PacketSocket>
 }
 
-/** Selects the packets to capture: all gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
+/** Selects the packets to capture. All gossip packets match. ARP, NDP, BGP and BFD packets match if they concern `address`. */
 export interface PacketCaptureFilter {
   readonly interfaceIndex: number
   /** The IPv4 or IPv6 address whose packets are captured, as text. */
@@ -311,7 +311,10 @@ export interface DatagramSocket {
   close(): void
 }
 
-/** Manages kernel routes and policy rules. A protocol number identifies Troupe's entries, also after a crash. */
+/**
+ * Manages kernel routes and policy rules. Troupe marks its entries with its own routing protocol number, so that it can find them
+ * again after a crash.
+ */
 export interface KernelRoutingApi {
   /** Lists Troupe's routes and rules of both address families. */
   listOwned(): Outcome<{ readonly routes: readonly KernelRoute[]; readonly rules: readonly KernelRoutingRule[] }>
@@ -358,7 +361,9 @@ export interface HostNetworkReader {
   neighbours(limit: number): Outcome<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
-  /** Returns whether a packet on this interface passes the reverse path filter. `to` must be a local address. */
+  /**
+   * Returns whether a packet from `from` passes the kernel's reverse path filter on this interface. `to` must be a local address.
+   */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
   reach(address: string, vrf?: string): ReturnType<KernelRoutingApi["reach"]>

@@ -10,8 +10,8 @@ import {
 import type { CancelFunction } from "./environment.ts"
 
 /**
- * How long the next child's start waits for the previous child to finish starting. It applies only to the `one_for_one`
- * strategy, in which children do not depend on each other.
+ * How long a supervisor waits for one child actor to start before it starts the next one anyway. This limit applies only to the
+ * `one_for_one` strategy, in which children do not depend on each other.
  */
 const siblingWaitMs = 5_000
 
@@ -36,7 +36,7 @@ interface RestartPlan {
 export class ChildSupervisor {
   readonly #owner: ActorInstance
   readonly #children = new Map<string, Child>()
-  /** Removed children that are still stopping. */
+  /** The child actors that have been removed but have not finished stopping. */
   readonly #leaving = new Set<ActorInstance>()
   /** The most recently removed child for each ID. */
   readonly #leavingById = new Map<string, ActorInstance>()
@@ -85,7 +85,7 @@ export class ChildSupervisor {
     return cell
   }
 
-  /** Stops a child permanently. Its ID can be reused immediately. */
+  /** Stops a child actor without restarting it. A new child can use the same ID immediately. */
   remove(id: string, uid = 0): void {
     const child = this.#children.get(id)
     if (child === undefined || (uid !== 0 && uid !== child.cell?.uid)) return
@@ -274,7 +274,9 @@ export class ChildSupervisor {
   }
 }
 
-/** Follows the `predecessor` links from `cell`, and returns the first actor that has not exited yet. */
+/**
+ * Returns `cell` if that actor has not exited. Otherwise returns the latest earlier actor at the same path that has not exited.
+ */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

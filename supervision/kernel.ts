@@ -35,7 +35,7 @@ export interface ActorRuntimeOptions {
   readonly crashed?: ((path: string, error: string) => void) | undefined
   /** The path prefix of this thread's top-level actors. Empty in the main thread. */
   readonly base: string
-  /** The first `uid` that this thread gives to an actor. Each thread uses a different range. */
+  /** The first unique actor ID (`uid`) that this thread assigns. Each thread uses a different range of IDs. */
   readonly uidBase: number
 }
 
@@ -56,7 +56,7 @@ export class ActorRuntime {
   readonly deadLetters = new Map<DeadLetterReason, number>()
   messages = 0
   restarts = 0
-  /** Child threads, by the path of their actor. */
+  /** The channels to the child threads, keyed by the path of each thread's top-level actor. */
   readonly threads = new Map<string, InterThreadChannel>()
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
   uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
@@ -217,7 +217,7 @@ export class ActorRuntime {
     return [...threads, own].reduce(addThreadCounters, emptyThreadCounters)
   }
 
-  /** Adds the counters of an exited thread to the running totals, except for its number of actors. */
+  /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */
   retire(uid: number): void {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
@@ -250,7 +250,7 @@ export class ActorRuntime {
     else this.deadLetter(to, message, isReply ? "late-reply" : "no-such-actor")
   }
 
-  /** Returns the link toward a path in another thread, or undefined if there is none. */
+  /** Returns the channel to the thread through which the actor at `path` is reached, or undefined if there is none. */
   #findLink(path: string): InterThreadChannel | undefined {
     if (this.threads.size > 0) {
       for (let at = path; at !== ""; at = at.slice(0, Math.max(0, at.lastIndexOf("/")))) {

@@ -4,12 +4,12 @@ import { Fifo } from "./fifo.ts"
 export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow: "drop-newest" }
 
 /**
- * A message that the runtime sends to an actor when a timer fires, a watched actor exits or a child starts. The content is
- * built on delivery, so a timer that was cancelled meanwhile delivers nothing. These messages cannot flood a mailbox, so they
- * do not count against its capacity.
+ * A notification from the runtime to an actor that a timer fired, a watched actor exited, or a child started. The message is
+ * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
+ * mailbox's capacity.
  */
 export interface ActorSystemMessage {
-  /** Builds the message to deliver. Returns undefined if its timer or watch was cancelled. */
+  /** Builds the message to deliver. Returns undefined if the timer or watch that caused the message has been cancelled. */
   open(): { readonly message: unknown } | undefined
 }
 
@@ -20,14 +20,16 @@ class Sealed {
   }
 }
 
-/** An actor's message queue, with an urgent and an ordinary lane. Each holds at most `capacity` messages. */
+/**
+ * An actor's mailbox. It has one queue for urgent messages and one for ordinary messages. Each holds at most `capacity` messages.
+ */
 export class Mailbox {
   readonly capacity: number
   refused = 0
   readonly #shouldDropOldest: boolean
   readonly #ordinary = new Fifo<unknown>()
   #urgent: Fifo<unknown> | undefined
-  /** The number of system messages in the ordinary lane. */
+  /** The number of runtime notifications, such as timer events, in the queue for ordinary messages. */
   #systemMessages = 0
 
   constructor(limits: MailboxLimits = defaultMailboxLimits) {
@@ -39,7 +41,7 @@ export class Mailbox {
     return this.#ordinary.length + (this.#urgent?.length ?? 0)
   }
 
-  /** Enqueues a message. If the lane is full, returns the message that was dropped. */
+  /** Enqueues a message. If the queue is full, one message is dropped and returned. */
   push(message: unknown, isUrgent: boolean): { readonly dropped: unknown } | undefined {
     const lane = isUrgent ? (this.#urgent ??= new Fifo()) : this.#ordinary
     const systemMessages = isUrgent ? 0 : this.#systemMessages
@@ -58,7 +60,10 @@ export class Mailbox {
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /** Dequeues the next message. Returns `cancelledMessageMarker` for a cancelled system message. */
+  /**
+   * Dequeues the next message. Returns `cancelledMessageMarker` if that message came from a timer or watch that was since
+   * cancelled.
+   */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
@@ -68,7 +73,7 @@ export class Mailbox {
     return opened === undefined ? cancelledMessageMarker : opened.message
   }
 
-  /** Empties the mailbox and passes all but system messages to `onUnread`. */
+  /** Empties the mailbox. Calls `onUnread` for each message, except for runtime notifications such as timer events. */
   drain(onUnread: (message: unknown) => void): void {
     this.#systemMessages = 0
     for (const lane of [this.#urgent, this.#ordinary]) {

@@ -103,8 +103,8 @@ export class NactLibraryAdapter {
   }
 
   /**
-   * Returns a stand-in that lets nact send to a recipient that is not an actor of this thread: an actor in another thread,
-   * the reply address of a pending `ask`, or an actor that has exited.
+   * Returns a proxy through which the nact actor library can send to a recipient that is not a local actor. The recipient may be
+   * in another thread, may have exited, or may be a caller that waits for a reply.
    */
   #createProxy(to: ActorRef<unknown>): Target {
     return {

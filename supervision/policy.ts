@@ -8,7 +8,7 @@ export const defaultSupervisionPolicy: SupervisionPolicy = {
   backoff: { minMs: 20, maxMs: 10_000, jitter: 0.2 },
 }
 
-/** The state of a child that restart decisions depend on. */
+/** The information about a child actor that its supervisor needs to decide whether and when to restart it. */
 export interface SupervisedChild {
   readonly restart: ActorRestartPolicy
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
@@ -24,7 +24,7 @@ export interface SupervisorState {
    * slow.
    */
   readonly children: ReadonlyMap<string, SupervisedChild>
-  /** The monotonic times of the restarts within the intensity window. */
+  /** The monotonic times of the recent restarts that still count toward the supervisor's restart limit. */
   readonly recentMs: readonly number[]
 }
 
@@ -38,8 +38,8 @@ export type SupervisorEffect =
   | { readonly kind: "give-up"; readonly error: string }
 
 /**
- * Decides which children to stop and restart after child `id` has exited. The function has no side effects: the caller
- * applies the returned effects, and stores the `failures` count of the `start` effect on that child.
+ * Decides which child actors to stop and restart after child `id` has exited. It only returns the actions, and the caller
+ * performs them. The caller must also store the `failures` count of the `start` action on the child that exited.
  */
 export function decideOnChildExit(
   supervisor: SupervisorState,
@@ -81,7 +81,7 @@ export function decideOnChildExit(
 const shouldRestart = (restart: ActorRestartPolicy, { reason }: Pick<ActorExit, "reason">): boolean =>
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
-/** Returns the children that restart when child `id` has exited, including itself. */
+/** Returns the IDs of the child actors to restart after child `id` has exited. The list includes `id`. */
 function listAffected({ policy: { strategy }, children }: SupervisorState, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]

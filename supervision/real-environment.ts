@@ -17,7 +17,7 @@ export type EnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & 
 }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function createRealEnvironment(parts: EnvironmentOverrides = {}): ActorEnvironment {
+export function createRealEnvironment(overrides: EnvironmentOverrides = {}): ActorEnvironment {
   return {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: { after: startTimer },
@@ -25,8 +25,8 @@ export function createRealEnvironment(parts: EnvironmentOverrides = {}): ActorEn
     random: createSecureRandom(),
     packets: noPackets,
     datagrams: noDatagrams,
-    ...parts,
-    network: { openUdp, listenTcp, connectTcp, ...parts.network },
+    ...overrides,
+    network: { openUdp, listenTcp, connectTcp, ...overrides.network },
   }
 }
 

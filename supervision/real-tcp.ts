@@ -14,7 +14,7 @@ import type {
 } from "./environment.ts"
 import { err, ok, type Result } from "../common/result.ts"
 
-/** An unconnected socket with all options and the source address applied. */
+/** A TCP socket that is ready to connect. Its socket options and source address are already set. */
 export interface UnconnectedTcpSocket {
   readonly socket: net.Socket
   /** The address to connect to. Default: the target's address. */
@@ -127,8 +127,8 @@ function acceptConnection(
 }
 
 /**
- * Adds `setMinimumTtl` to a connection. The result inherits from the connection, because a copy would freeze its getters'
- * values.
+ * Adds the method `setMinimumTtl` to a TCP connection. The result uses the connection as its prototype, because copying the
+ * connection would turn its getters into fixed values.
  */
 const addMinimumTtl = (
   connection: TcpConnection,
@@ -184,8 +184,8 @@ function wrapSocket(socket: net.Socket, remote: Endpoint): TcpConnection {
 }
 
 /**
- * Returns all addresses of the interface that has `address`. `zone` selects among VLANs with the same link-local
- * address.
+ * Returns all addresses of the interface that has `address`. Several VLAN interfaces can have the same link-local address. In
+ * that case, `zone` names the interface.
  */
 export function findInterfaceAddresses(
   address: string,

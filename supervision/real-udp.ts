@@ -68,7 +68,10 @@ function lookUpLiteral(
   callback(Object.assign(new Error(`${address} is not an IP address`), { code: "EINVAL" }), "", 0)
 }
 
-/** Returns an error for an invalid address or port. Node would resolve names and wrap some ports. */
+/**
+ * Returns an error if the IP address or port is invalid. Without this check, Node would look up a host name in DNS, and would
+ * silently change some out-of-range ports.
+ */
 export function validateEndpoint({ address, port }: Endpoint): NetworkError | undefined {
   if (!isIPv4(address) && !isIPv6(address)) return { code: "EINVAL", message: `${address} is not an IP address` }
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return undefined

@@ -7,7 +7,7 @@ export interface RunnableTask {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** The number of messages between two clock reads while handlers are fast. */
+/** While messages are handled quickly, the clock is read only once per this number of messages. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -15,7 +15,9 @@ const slowMs = 0.1
 export class ActorRunQueue {
   readonly #environment: ActorEnvironment
   readonly #ready = new Fifo<RunnableTask>()
-  /** Queued tasks that start or stop actors. They run before messages, so that a shutdown is fast even under load. */
+  /**
+   * The queued tasks that start or stop actors. They run before any messages are handled, so that shutdown is fast under load.
+   */
   readonly #lifecycle = new Fifo<RunnableTask>()
   #afterSlice: (() => void)[] = []
   #isArmed = false
@@ -55,8 +57,8 @@ export class ActorRunQueue {
   }
 
   /**
-   * Returns true if the current time slice has time left for another message. Reading the clock takes longer than handling
-   * most messages, so the clock is read only every few messages while they are fast.
+   * Returns true if the current time slice has time left for another message. While messages are handled quickly, the clock is
+   * read only every few messages, because reading it takes longer than handling a typical message.
    */
   mayContinue(): boolean {
     if (this.#environment.shouldInterleave === true || this.#isSliceOver) return false

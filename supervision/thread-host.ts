@@ -30,7 +30,7 @@ export interface WorkerThreadSpec {
   readonly started: ResolvedChildActorSpec["started"]
 }
 
-/** The default check for a hung worker. A thread that does not answer for four to six seconds is replaced. */
+/** The default timing of the check for a hung worker thread. A thread that ignores pings for four to six seconds is restarted. */
 export const defaultThreadLivenessCheck = { everyMs: 2_000, silentMs: 6_000 }
 /** The timeout for a new worker to call `runActorInThisThread`. */
 const loadMs = 30_000
@@ -38,8 +38,8 @@ const loadMs = 30_000
 const terminateMs = 5_000
 const snapshotMs = 1_000
 /**
- * The maximum number of hung workers. One that hangs in a system call cannot be terminated, and keeps about 12 MiB. At
- * this limit, a restart waits for one to exit.
+ * The maximum number of hung worker threads. A thread that hangs in a system call cannot be terminated, and holds about 12 MiB.
+ * At this limit, no replacement thread is started until a hung thread exits.
  */
 const maxHungWorkers = 2
 /** The pending exits of hung workers, by module URL. */
@@ -268,14 +268,14 @@ class ThreadHost {
 
   #count({ counted }: Extract<ThreadControlMessage, { counted: unknown }>): void {
     if (this.#cell === undefined) return
-    // Subtract the worker's top-level actor, because the parent thread already counts its proxy.
+    // Do not count the worker's top-level actor here. The parent thread has a proxy for that actor, and counts it already.
     const actors = Math.max(0, counted.counters.actors - 1)
     this.#kernel.threadCounters.set(this.#cell.uid, { ...counted, counters: { ...counted.counters, actors } })
   }
 
   /**
-   * Pings the worker to detect a hang. The timeout counts pings instead of elapsed time, so that the worker is not terminated
-   * because the parent thread was paused. All workers are pinged at the same moment, to reduce wake-ups.
+   * Pings the worker thread to detect a hang. The timeout counts unanswered pings instead of elapsed time, so that a pause of the
+   * parent thread is not mistaken for a hang. All workers are pinged at the same moment, to reduce wake-ups.
    */
   #ping(): void {
     const { everyMs } = this.#thread.liveness

@@ -7,12 +7,12 @@ import type { CancelFunction } from "./environment.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The number of slots in the flow control window that only urgent messages may use. */
+/** The part of the limit on unacknowledged messages between two threads that is reserved for urgent messages. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
 
-/** One item of a batch between threads. Only actor messages are subject to flow control. */
+/** One message between two threads. Messages are sent in batches. Flow control applies only to those addressed to actors. */
 export type InterThreadMessage =
   | {
       readonly kind: "message"
@@ -43,7 +43,10 @@ export interface ThreadChannelOptions {
   snapshot(): Promise<ActorTreeNode>
 }
 
-/** One end of the channel between a worker and its parent thread. The messages of one time slice are sent as one batch. */
+/**
+ * One end of the message channel between a worker thread and its parent. Messages are collected while actors run, and are then
+ * sent as one batch.
+ */
 export class ThreadChannelEndpoint implements InterThreadChannel {
   readonly #options: ThreadChannelOptions
   readonly #watches = new Map<number, (exit: ActorExit) => void>()
@@ -124,7 +127,7 @@ export class ThreadChannelEndpoint implements InterThreadChannel {
     try {
       this.#options.post(batch)
     } catch {
-      // A message cannot be cloned. Send them separately, so that only that one is lost.
+      // At least one message in the batch cannot be cloned. Send the messages one by one, so that the others still arrive.
       for (const envelope of batch) this.#postSingle(envelope)
     }
   }

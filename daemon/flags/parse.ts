@@ -15,7 +15,7 @@ export interface Flag {
 /** A flag whose type is inferred from its default value. A flag without a default is a string flag that defaults to "". */
 export type FlagDefinition = Omit<Flag, "kind" | "default"> & { readonly default?: string | number | boolean }
 
-/** Completes each definition with its kind, and its default as text. */
+/** Converts flag definitions to flags. Each flag's type is inferred from its default value, which is then stored as text. */
 export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Flag[] =>
   definitions.map(({ default: value = "", ...flag }) => ({
     ...flag,
@@ -23,7 +23,7 @@ export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Fl
     default: String(value),
   }))
 
-/** Parsed flag values. Each getter throws for an undefined flag name. */
+/** The parsed command-line flags. Each getter throws if no flag with the given name exists. */
 export interface FlagValues {
   readonly text: (name: string) => string
   readonly number: (name: string) => number

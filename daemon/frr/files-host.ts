@@ -42,13 +42,13 @@ export interface FrrSidecarClient extends FrrBackendApi {
 const writeRetryMs = 5_000
 /** Delay before a failed FRR reload is retried. */
 const reloadRetryMs = 30_000
-/** Poll intervals of the reloader's status file, during a reload and otherwise. */
+/** How often the status file of FRR's reloader is polled: `soon` during a reload, and `later` at all other times. */
 const statusPollMs = { soon: 100, later: 5_000 }
 const sessionPollMs = 2_000
 
 /**
- * Drives an FRR sidecar: writes `frr.conf`, signals the reloader, and polls the session states. The reloader validates
- * each file first, so a rejected one leaves the last valid configuration active.
+ * Creates the client that controls the FRR sidecar. It writes `frr.conf`, signals FRR's reloader, and polls the BGP session
+ * states. If the reloader rejects a file as invalid, the last valid configuration stays active.
  */
 export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarClient {
   const { files, hostname, logLevel, debounceMs, query, log, time } = options
@@ -84,7 +84,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   }
 
   function write(): void {
-    // A new configuration does not wait for the retry delay of the previous one.
+    // Cancel the pending retry of the previous FRR configuration, so that the new one is applied without that delay.
     cancelRetry?.()
     cancelWrite = undefined
     if (desired === undefined) return

@@ -13,11 +13,11 @@ import type { FrrDaemon } from "./vty.ts"
 /** Runs a VTY command on an FRR daemon, and returns its output. */
 export type FrrCommandRunner = (daemon: FrrDaemon, command: string) => Promise<Result<string, string>>
 
-/** The port in the metrics of a disconnected session, for which FRR reports none. */
+/** The BGP port that the metrics show for a disconnected session, because FRR reports no port for such a session. */
 const defaultPort = 179
 
 /** Exports FRR's counters under MetalLB's metric names. A daemon that does not respond is logged and skipped. */
-export async function exportFrrMetrics(to: MetricsExporter, query: FrrCommandRunner, log: Log): Promise<void> {
+export async function exportFrrMetrics(exporter: MetricsExporter, query: FrrCommandRunner, log: Log): Promise<void> {
   const fetchOutput = async (daemon: FrrDaemon, command: string, description: string): Promise<string> => {
     const response = await query(daemon, command)
     if (response.ok) return response.value
@@ -30,7 +30,7 @@ export async function exportFrrMetrics(to: MetricsExporter, query: FrrCommandRun
     fetchOutput("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
   exportBgpSessionMetrics(
-    to,
+    exporter,
     parseFrrNeighbors(neighbours).map(({ at, vrf, port = defaultPort, session }) => {
       const { state, prefixesSent = 0, messages } = session
       return omitUndefined({
@@ -44,7 +44,7 @@ export async function exportFrrMetrics(to: MetricsExporter, query: FrrCommandRun
       })
     }),
   )
-  exportBfdMetrics(to, parseBfdPeers(paths, counters))
+  exportBfdMetrics(exporter, parseBfdPeers(paths, counters))
 }
 
 /** Joins bfdd's separate outputs for states and counters. */

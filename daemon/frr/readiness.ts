@@ -1,7 +1,7 @@
 import type { BgpSessionReport } from "../../actors/session/messages.ts"
 import type { ClientClock } from "../../kubernetes/client/time.ts"
 
-/** The minimum wait before the speaker is ready. FRR learns of the peers a moment after the speaker does. */
+/** The minimum time before the speaker reports ready. It gives FRR time to load the BGP peers that the speaker has configured. */
 const minWaitMs = 1_000
 /** The longest that readiness waits for BGP sessions, so that an unreachable router does not block a rolling update. */
 const maxWaitMs = 30_000

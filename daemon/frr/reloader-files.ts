@@ -12,7 +12,7 @@ export interface FrrReloaderPaths {
   readonly lastError: string
 }
 
-/** Returns the paths of the shared files in `directory`. */
+/** Returns the paths of the files in `directory` that the speaker shares with FRR's reloader sidecar. */
 export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
   configuration: path.join(directory, "frr.conf"),
   pid: path.join(directory, "reloader.pid"),
@@ -21,7 +21,9 @@ export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
   lastError: path.join(directory, "last-error"),
 })
 
-/** Sends SIGHUP to the reloader, after checking that its PID was not reused by another program. */
+/**
+ * Makes FRR's reloader sidecar reload `frr.conf`, by sending it SIGHUP. First checks that the PID still belongs to the reloader.
+ */
 export function signalFrrReloader(pidFile: string): Result<void, string> {
   const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
@@ -40,12 +42,18 @@ export function signalFrrReloader(pidFile: string): Result<void, string> {
 }
 
 export interface FrrReloadStatus {
-  /** Identifies the reload: the timestamp in the status file plus the file's mtime, which is more precise than a second. */
+  /**
+   * Identifies one FRR reload. It combines the timestamp in the status file, in whole seconds, with the file's more precise
+   * mtime.
+   */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
 
-/** Reads the status file (`<epoch seconds> success|failure`). Returns undefined before the first reload. */
+/**
+ * Reads the time and the result of the last FRR reload from the reloader's status file. Returns undefined before the first
+ * reload.
+ */
 export function readFrrReloadStatus(file: string): FrrReloadStatus | undefined {
   const text = readOptionalFile(file)
   if (text === undefined) return undefined

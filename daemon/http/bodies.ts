@@ -16,8 +16,8 @@ export interface RequestBody {
 const timeoutMs = 10_000
 
 /**
- * Reads request bodies within one memory budget. Over budget, the oldest incomplete body is dropped, so slow clients
- * cannot block fast ones.
+ * Reads HTTP request bodies, and limits the memory that they use in total. If the limit is exceeded, the oldest incomplete body
+ * is dropped, so that slow clients cannot block fast ones.
  */
 export class RequestBodyReader {
   readonly #budgetBytes: number

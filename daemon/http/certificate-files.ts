@@ -35,8 +35,8 @@ export interface CertificateWatcher {
 const everyMs = 10_000
 
 /**
- * Calls `onChange` for each new key pair, and for the first one if `known` is undefined. Polls every ten seconds,
- * because file watches miss kubelet's symlink swaps. An unusable pair is logged once and ignored.
+ * Calls `onChange` whenever the TLS certificate and key in `directory` differ from the last known pair. An invalid pair is logged
+ * once and ignored. The files are polled every ten seconds, because file watches miss kubelet's symlink swaps.
  */
 export function watchCertificateFiles(
   directory: string,

@@ -10,13 +10,13 @@ export interface ConnectionLimits {
 interface Connection {
   readonly socket: Socket
   readonly source: string
-  /** The number of complete requests that are being handled. */
+  /** The number of fully received requests on this connection that are being handled. */
   activeRequests: number
 }
 
 /**
- * Limits the connections of one port by closing the oldest idle one. A connection is idle unless a complete request is
- * being handled, so slow handshakes, headers and bodies count as idle.
+ * Limits the number of connections to one port. At the limit, the oldest idle connection is closed. A connection counts as idle
+ * unless the server is handling a fully received request from it, so slow clients cannot hold on to connections.
  */
 export class ConnectionLimiter {
   readonly #limits: ConnectionLimits
@@ -37,7 +37,7 @@ export class ConnectionLimiter {
     socket.once("close", () => {
       if (this.#open.get(key) === connection) this.#open.delete(key)
     })
-    // Only the owner of this process can open the Unix socket, so it has no limit.
+    // Connections to the Unix socket are not limited, because only the user who runs this process can open that socket.
     if (source === "") return
     const all = [...this.#open.values()]
     const ofSource = all.filter((other) => other.source === source)
@@ -66,7 +66,7 @@ export class ConnectionLimiter {
   }
 }
 
-/** Returns the connections of the source address that has the most. */
+/** Finds the source address with the most open connections, and returns those connections. */
 function selectBusiestSource(all: readonly Connection[]): readonly Connection[] {
   const bySource = Map.groupBy(all, ({ source }) => source)
   return [...bySource.values()].reduce((largest, ofSource) => (ofSource.length > largest.length ? ofSource : largest))
@@ -75,8 +75,8 @@ function selectBusiestSource(all: readonly Connection[]): readonly Connection[] 
 type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
 
 /**
- * Returns a map key for a connection, made of its addresses and remote port. The socket object cannot be the key, because TLS
- * and HTTP/2 wrap it. Unix sockets have no addresses, so for them the key is the socket object.
+ * Returns a map key that identifies a connection by its addresses and remote port. The socket object is unsuitable as a key,
+ * because TLS and HTTP/2 wrap it in other objects. It is used only for Unix sockets, which have no addresses.
  */
 const getConnectionKey = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket

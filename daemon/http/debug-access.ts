@@ -6,8 +6,8 @@ import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
 /**
- * Returns a handler that refuses POST requests (capture and probes) without a debug token, and passes on all others.
- * The Pod's own token is accepted too, for commands that run by `kubectl exec`.
+ * Returns a handler that requires a debug token for POST requests, which start packet captures and network probes. Other requests
+ * go to the next handler. The Pod's own token is also accepted, for commands that are run with `kubectl exec`.
  */
 export function requireDebugToken(cluster: ApiServerClient, namespace: string): HttpHandler {
   const review = createTokenAuthorizer({

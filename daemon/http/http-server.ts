@@ -15,8 +15,8 @@ const handshakeTimeoutMs = 10_000
 const headersTimeoutMs = 5_000
 const requestTimeoutMs = 10_000
 /**
- * How long an idle connection stays open. It exceeds the 90 s of the API server and Prometheus. If we closed first, we
- * could race with a webhook call, which is not retried.
+ * How long an idle HTTP connection stays open. It exceeds the 90 s idle timeout of the API server and Prometheus, so that they
+ * close first. Otherwise the connection could close just as a webhook call arrives, and such calls are not retried.
  */
 const keepAliveTimeoutMs = 100_000
 /** Interval of Node's check for timed-out connections. */
@@ -31,11 +31,12 @@ export async function createHttpServer(
 ): Promise<Result<AnyServer, string>> {
   try {
     const server = await (tls?.http2 ? createHttp2(tls, listener) : createHttp1(tls, listener))
-    // Node would answer an unknown Expect header and a missing Host header itself, and so bypass the limits on requests.
+    // By default, Node itself answers requests with an unknown Expect header or without a Host header. Turn that off, so that our
+    // request limits apply to these requests too.
     server.on("checkExpectation", listener)
     return ok(Object.assign(server, { requireHostHeader: false }))
   } catch (error) {
-    // OpenSSL's messages quote neither certificate nor key.
+    // The error is safe to show, because OpenSSL's messages never contain the certificate or the private key.
     return err(`cannot serve over TLS: ${formatListenError(error)}`)
   }
 }

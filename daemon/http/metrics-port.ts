@@ -24,11 +24,11 @@ export interface MetricsServerOptions {
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
-export function createMetricsHandler(read: () => Promise<string>): HttpHandler {
+export function createMetricsHandler(renderMetrics: () => Promise<string>): HttpHandler {
   let scrape: Promise<string> | undefined
   return async ({ path }) => {
     if (path !== "/metrics") return undefined
-    scrape ??= read().finally(() => (scrape = undefined))
+    scrape ??= renderMetrics().finally(() => (scrape = undefined))
     return { status: 200, type: "text/plain; version=0.0.4; charset=utf-8", body: await scrape }
   }
 }

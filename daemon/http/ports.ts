@@ -29,15 +29,15 @@ export class HttpListenerSet {
     return port
   }
 
-  exportMetrics(to: MetricsExporter): void {
+  exportMetrics(exporter: MetricsExporter): void {
     const ports = [...this.#ports]
-    to.gauge(
+    exporter.gauge(
       "troupe_port_open",
       "1 if the daemon listens on this HTTP port, 0 if it could not open the port yet",
       ["port"],
       ports.map(([name, port]) => [[name], Number(port.server() !== undefined)]),
     )
-    to.counter(
+    exporter.counter(
       "troupe_port_refused_total",
       "Dropped HTTP connections and requests, by reason: connections (too many on the port), connections-of-source (too many from one address), headers (rejected by its headers), bodies (request bodies use too much memory), body-late (body timed out), pipelining (not supported), requests (too many open requests or unread responses)",
       ["port", "reason"],
@@ -87,7 +87,7 @@ export class RetryingHttpListener {
 
   async #open(): Promise<void> {
     const opened = await this.#opening.open().catch((error: unknown) => err(formatListenError(error)))
-    // `close` may have been called while the port was opening, which can take a minute if a certificate must be generated.
+    // `close` may have been called while the port was opening. Opening can take a minute if a certificate must be generated.
     if (this.#isClosed) return opened.ok ? opened.value.close() : undefined
     if (opened.ok) {
       this.#server = opened.value

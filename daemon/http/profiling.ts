@@ -6,7 +6,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { StackFrame, PprofProfile, StackSample } from "./pprof-format.ts"
 import { type HttpHandlerResponse, type HttpHandler, type HttpListenAddress, textResponse } from "./serve.ts"
 
-/** The interval between CPU samples. It gives 100 Hz, which is Go's default, like the 512 KiB between heap samples. */
+/** The interval between CPU profile samples. It equals Go's default rate of 100 Hz. */
 const cpuPeriodUs = 10_000
 const heapPeriodBytes = 512 * 1024
 const maxSeconds = 300

@@ -2,13 +2,13 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 
 /**
- * The limit of open requests on one HTTP/1 connection. It is two, because Node can deliver the next request just before
- * it reports the previous response as finished.
+ * The maximum number of unfinished requests on one HTTP/1 connection. One would be too few, because Node can deliver the next
+ * request just before it reports the previous response as finished.
  */
 const maxPerConnection = 2
 /**
- * The maximum number of open requests on one port. Only HTTP/2 clients can reach it, because a port has at most 500
- * connections.
+ * The maximum number of unfinished requests on one port. Only HTTP/2 clients can reach this limit, because they can send many
+ * requests on each of the port's 500 connections.
  */
 const maxOpen = 1_000
 const maxUnsentBytes = 16 * 1024 * 1024
@@ -20,7 +20,7 @@ interface OpenRequest {
   readonly handle: () => void
 }
 
-/** Limits the memory and the CPU time that the open requests of one port take. */
+/** Queues the HTTP requests of one port, to limit the memory and CPU time that they use. */
 export class HttpRequestQueue {
   readonly #onRefused: (reason: RequestQueueRejection) => void
   /** The open requests, oldest first. */
@@ -50,13 +50,14 @@ export class HttpRequestQueue {
   }
 
   /**
-   * Counts a response body against the memory limit until the client has read it. If the limit is exceeded, the oldest unread
-   * responses are dropped.
+   * Counts a response body against the memory limit for responses, until the client has read it. If the limit is exceeded, the
+   * oldest unread responses are dropped.
    */
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)
     if (open === undefined) return
-    // Drop old responses before counting the new one, so that a single response above the memory limit is still sent.
+    // Drop old responses before adding the size of the new one. That way, the new response is sent even if it alone exceeds the
+    // memory limit.
     for (const [other, { unsentBytes }] of this.#open) {
       if (this.#unsentBytes <= maxUnsentBytes) break
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
@@ -65,7 +66,9 @@ export class HttpRequestQueue {
     this.#unsentBytes += bytes
   }
 
-  /** Closes a connection that pipelines requests. Prometheus, kubelet and the API server never do. */
+  /**
+   * Closes an HTTP/1 connection if the client pipelines requests. Prometheus, kubelet and the API server never use pipelining.
+   */
   #admitHttp1(socket: Socket, response: ServerResponse): boolean {
     const responses = this.#byConnection.get(socket) ?? this.#track(socket)
     if (responses.size < maxPerConnection && !socket.destroyed) {

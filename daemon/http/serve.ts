@@ -18,7 +18,7 @@ export interface HttpHandlerResponse {
   /** Binary content, which is sent in place of `body`. */
   readonly bytes?: Uint8Array
 }
-/** A request without its body. */
+/** The method, path and headers of an HTTP request, which are known before the body is read. */
 export interface HttpRequestHead {
   readonly method: string
   readonly path: string
@@ -28,7 +28,7 @@ export interface HttpRequestHead {
   /** Returns a header by its lower-case name, or an empty string. */
   readonly header: (name: string) => string
 }
-/** A request with its body. */
+/** An HTTP request whose body has been read completely. */
 export interface HttpHandlerRequest extends HttpRequestHead {
   /** The request body. It is empty on ports that accept no bodies. */
   readonly body: string
@@ -47,7 +47,7 @@ export interface HttpServer {
    * @throws {Error} if the key does not match the certificate.
    */
   readonly use: (pair: CertificateWithKey) => void
-  /** Counts dropped connections and requests by reason. */
+  /** Returns the number of connections and requests that the server has rejected, for each reason. */
   readonly refused: () => ReadonlyMap<HttpRejectionReason, number>
   readonly close: () => Promise<void>
 }
@@ -90,12 +90,12 @@ export interface RequestBodyPolicy {
 }
 
 const connectionLimits = { total: 500, perSource: 100 }
-/** How long an unwanted body is drained, so that the client can read the response. */
+/** How long the server reads and discards the body of a rejected request, so that the client has time to read the response. */
 const lingerMs = 1_000
 
 /**
- * Starts an HTTP server. The first handler that returns a response wins. No response gives 404, and an exception gives
- * 500. The error names the address and the cause.
+ * Starts an HTTP server. Each request gets the response of the first handler that returns one. The status is 404 if no handler
+ * does, and 500 if a handler throws. If the server cannot listen, returns an error with the address and the cause.
  */
 export async function serveHttp(
   at: HttpListenAddress,
@@ -181,7 +181,7 @@ function parseHead(request: http.IncomingMessage): HttpRequestHead | undefined {
 const hasBody = ({ headers }: http.IncomingMessage): boolean =>
   headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0
 
-/** Rejects a request by its headers, so that an unwanted body is never buffered. */
+/** Checks a request's headers before its body is read. Returns an error response if the request must be rejected. */
 function checkHead(
   request: http.IncomingMessage,
   head: HttpRequestHead,
@@ -195,7 +195,10 @@ function checkHead(
   return Number(length) > rules.limitBytes ? textResponse("the body is too large", 413) : undefined
 }
 
-/** Sends the response. `unread` is the request if its body was not read. If it has a body, the connection is then closed. */
+/**
+ * Sends an HTTP response. Pass the request as `unread` if its body was not read. If that request has a body, the connection is
+ * closed after the response.
+ */
 function send(response: http.ServerResponse, result: HttpHandlerResponse, unread?: http.IncomingMessage): void {
   const { status, type, headers, body, bytes } = result
   const shouldClose = unread !== undefined && hasBody(unread)
@@ -217,7 +220,7 @@ async function dispatch(request: HttpHandlerRequest, handlers: readonly HttpHand
   }
 }
 
-/** Returns the response of the first handler that has one. */
+/** Calls the HTTP handlers in order until one returns a response, and returns that response. */
 export async function runHttpHandlers(
   handlers: readonly HttpHandler[],
   request: HttpHandlerRequest,

@@ -7,13 +7,13 @@ export type BfdSessionCounters = Pick<BfdSessionReport, "peer" | "vrf" | "state"
 }
 
 /** Exports the BFD metrics of MetalLB's FRR mode. */
-export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSessionCounters[]): void {
+export function exportBfdMetrics(exporter: MetricsExporter, sessions: readonly BfdSessionCounters[]): void {
   const labels = ["peer", "vrf"]
-  // Sessions with the same peer and different source addresses share one label set.
+  // Group the sessions, because those that differ only in their source address have the same metric labels.
   const byPeer = Map.groupBy(sessions, ({ peer, vrf = "default" }) => `${peer} ${vrf}`)
   const toSamples = (value: (ofPeer: readonly BfdSessionCounters[]) => number): MetricSamples =>
     [...byPeer.values()].map((ofPeer) => [[ofPeer[0]?.peer ?? "", ofPeer[0]?.vrf ?? "default"], value(ofPeer)])
-  to.gauge(
+  exporter.gauge(
     "metallb_bfd_session_up",
     "BFD session state (1 is up, 0 is down)",
     labels,
@@ -29,7 +29,7 @@ export function exportBfdMetrics(to: MetricsExporter, sessions: readonly BfdSess
     ["zebra_notifications", "notifications", "Number of BFD session state changes that were reported to BGP"],
   ] as const
   for (const [name, key, help] of counters)
-    to.counter(
+    exporter.counter(
       `metallb_bfd_${name}`,
       help,
       labels,

@@ -13,16 +13,16 @@ const labels = ["peer", "vrf"]
  * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
  * `<address>:<port>`.
  */
-export function exportBgpMetrics(to: MetricsExporter, sessions: readonly BgpSessionReport[]): void {
-  exportBgpSessionMetrics(to, sessions)
+export function exportBgpMetrics(exporter: MetricsExporter, sessions: readonly BgpSessionReport[]): void {
+  exportBgpSessionMetrics(exporter, sessions)
   const { samples, sum } = groupByPeer(sessions)
-  to.gauge(
+  exporter.gauge(
     "metallb_bgp_pending_prefixes_total",
     "Number of prefixes that should be advertised on the BGP session",
     labels,
     sum(({ prefixesDesired }) => prefixesDesired),
   )
-  to.gauge(
+  exporter.gauge(
     "metallb_bgp_received_prefixes_total",
     "Number of prefixes currently imported from the peer",
     labels,
@@ -31,13 +31,13 @@ export function exportBgpMetrics(to: MetricsExporter, sessions: readonly BgpSess
       return counts.length === 0 ? undefined : counts.reduce((a, b) => a + b, 0)
     }),
   )
-  to.counter(
+  exporter.counter(
     "troupe_bgp_session_ups_total",
     "Times that the BGP session came up",
     labels,
     sum(({ ups }) => ups),
   )
-  to.counter(
+  exporter.counter(
     "troupe_bgp_session_downs_total",
     "Times that an established BGP session was lost or ended",
     labels,
@@ -46,15 +46,15 @@ export function exportBgpMetrics(to: MetricsExporter, sessions: readonly BgpSess
 }
 
 /** Exports the BGP metrics of MetalLB's FRR mode. */
-export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly BgpSessionCounters[]): void {
+export function exportBgpSessionMetrics(exporter: MetricsExporter, sessions: readonly BgpSessionCounters[]): void {
   const { samples, sum } = groupByPeer(sessions)
-  to.gauge(
+  exporter.gauge(
     "metallb_bgp_session_up",
     "BGP session state (1 is up, 0 is down)",
     labels,
     samples((group) => Number(group.every(({ state }) => state === "established"))),
   )
-  to.gauge(
+  exporter.gauge(
     "metallb_bgp_announced_prefixes_total",
     "Number of prefixes currently being advertised on the BGP session",
     labels,
@@ -63,14 +63,14 @@ export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly 
   // Omit the message counters if no session has any. With the frr-k8s backend, frr-k8s exports them itself.
   const sumIfCounted = (value: (session: BgpSessionCounters) => number): MetricSamples =>
     sessions.some(({ messages }) => messages !== undefined) ? sum(value) : []
-  to.counter(
+  exporter.counter(
     "metallb_bgp_updates_total",
     "Number of BGP UPDATE messages sent",
     labels,
     sumIfCounted(({ updatesSent }) => updatesSent),
   )
   for (const [name, direction, key, help] of messageCounters)
-    to.counter(
+    exporter.counter(
       name,
       help,
       labels,
@@ -78,7 +78,7 @@ export function exportBgpSessionMetrics(to: MetricsExporter, sessions: readonly 
     )
 }
 
-/** Groups sessions by peer and VRF, because different source addresses share one label set. */
+/** Groups BGP sessions by peer and VRF. Sessions that differ only in their source address have the same metric labels. */
 function groupByPeer<Session extends BgpSessionCounters>(sessions: readonly Session[]) {
   const groups = Map.groupBy(sessions, ({ address, port, transport }) =>
     JSON.stringify([`${address}:${port}`, transport.vrf ?? "default"]),

@@ -9,18 +9,23 @@ import type { GossipCounters } from "../../cluster/messages.ts"
 
 /** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
 export function exportHistoryMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
-  to.gauge("troupe_history_entries", "Number of event history entries in memory", [], toUnlabeledMetricSample(entries))
-  to.gauge(
+  exporter.gauge(
+    "troupe_history_entries",
+    "Number of event history entries in memory",
+    [],
+    toUnlabeledMetricSample(entries),
+  )
+  exporter.gauge(
     "troupe_history_bytes",
     "Size of the event history entries in memory, in bytes",
     [],
     toUnlabeledMetricSample(characters),
   )
-  to.counter("troupe_history_written_total", "History entries recorded", [], toUnlabeledMetricSample(written))
-  to.counter(
+  exporter.counter("troupe_history_written_total", "History entries recorded", [], toUnlabeledMetricSample(written))
+  exporter.counter(
     "troupe_history_lost_total",
     "History entries that could not be written to the file",
     [],
@@ -29,20 +34,20 @@ export function exportHistoryMetrics(
 }
 
 /** Exports the gossip metrics, unless `counters` is undefined. */
-export function exportGossipMetrics(to: MetricsExporter, counters: GossipCounters | undefined): void {
+export function exportGossipMetrics(exporter: MetricsExporter, counters: GossipCounters | undefined): void {
   if (counters === undefined) return
   const help = "Rejected gossip messages and connections, and gossip errors, by reason"
-  to.counter("troupe_gossip_refused_total", help, ["reason"], toLabeledMetricSamples(counters.errors))
+  exporter.counter("troupe_gossip_refused_total", help, ["reason"], toLabeledMetricSamples(counters.errors))
 }
 
 /** Exports the number of requests to run diagnostic probes, by outcome. */
-export function exportProbeRequestMetrics(to: MetricsExporter, samples: MetricSamples): void {
-  to.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
+export function exportProbeRequestMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+  exporter.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
 }
 
-/** Exports the losses of real-time priority by thread. */
-export function exportThreadPriorityMetrics(to: MetricsExporter, samples: MetricSamples): void {
-  to.counter(
+/** Exports how often each thread has lost its real-time scheduling priority for using too much CPU. */
+export function exportThreadPriorityMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+  exporter.counter(
     "troupe_realtime_stepdowns_total",
     "Times that a thread temporarily lost its real-time priority because it used too much CPU",
     ["thread"],
@@ -50,9 +55,9 @@ export function exportThreadPriorityMetrics(to: MetricsExporter, samples: Metric
   )
 }
 
-/** Exports the webhook requests by path and outcome. */
-export function exportWebhookOutcomeMetrics(to: MetricsExporter, samples: MetricSamples): void {
-  to.counter(
+/** Exports the number of webhook requests, labeled by URL path and outcome. */
+export function exportWebhookOutcomeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+  exporter.counter(
     "troupe_webhook_requests_total",
     "Webhook requests of the API server by their outcome",
     ["path", "outcome"],

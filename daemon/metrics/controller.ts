@@ -15,7 +15,10 @@ export interface ActiveControllerMetrics {
   readonly writer: StatusWriterMetrics
 }
 
-/** Returns the metrics of the controller's work queues, named after MetalLB's controllers, plus a queue for status writes. */
+/**
+ * Returns the metrics of the controller's work queues. Each queue is named after the MetalLB controller that does the same work.
+ * The queue for status writes exists only in Troupe.
+ */
 export const listControllerWorkQueues = ({
   allocator: { deciding, configuring },
   writer,
@@ -27,12 +30,12 @@ export const listControllerWorkQueues = ({
 
 /** Exports `metallb_k8s_client_*`. All are zero in a standby or webhook-only controller. */
 export function exportControllerK8sClientMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   active: ActiveControllerMetrics | undefined,
 ): void {
   // As in MetalLB, a failed status write increments both the update counter and the error counter.
   const failedWrites = active?.writer.writing.results.error ?? 0
-  exportK8sClientMetrics(to, {
+  exportK8sClientMetrics(exporter, {
     updates: (active?.allocator.updates ?? 0) + failedWrites,
     updateErrors: (active?.allocator.updateErrors ?? 0) + failedWrites,
     isLoaded: active?.allocator.configuration.loaded ?? false,
@@ -42,7 +45,7 @@ export function exportControllerK8sClientMetrics(
 
 /** Exports the allocator's metrics. As in MetalLB, values above 2⁵³ are rounded. */
 export function exportControllerMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   { pools, services, addresses, reconciles, retention, probes }: AllocatorMetrics,
 ): void {
   type Pool = AllocatorMetrics["pools"][number]
@@ -77,39 +80,45 @@ export function exportControllerMetrics(
       ({ services }) => BigInt(services),
     ],
   ]
-  for (const [name, help, value] of gauges) to.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
-  to.gauge(
+  for (const [name, help, value] of gauges)
+    exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
+  exporter.gauge(
     "troupe_retained_addresses",
     "Released addresses that are retained for their last Service",
     [],
     toUnlabeledMetricSample(retention.addresses),
   )
-  to.counter(
+  exporter.counter(
     "troupe_address_retention_evictions_total",
     "Retained addresses that were forgotten because their stored list reached its size limit",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )
-  to.counter(
+  exporter.counter(
     "troupe_address_retention_errors_total",
     "Times that the stored list of retained addresses was missing or damaged, or could not be read or written",
     [],
     toUnlabeledMetricSample(retention.errors),
   )
-  to.counter(
+  exporter.counter(
     "troupe_address_probes_total",
     "Checks whether an address is already in use on the network before it is assigned, by result: free, conflict or timeout",
     ["result"],
     toLabeledMetricSamples(probes),
   )
-  to.gauge("troupe_services", "Number of Services, by allocation state", ["state"], toLabeledMetricSamples(services))
-  to.gauge(
+  exporter.gauge(
+    "troupe_services",
+    "Number of Services, by allocation state",
+    ["state"],
+    toLabeledMetricSamples(services),
+  )
+  exporter.gauge(
     "troupe_assigned_address",
     "1 for each address that is assigned to a Service; metallb_speaker_announced shows which node announces it",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )
-  to.counter(
+  exporter.counter(
     "troupe_allocator_reconciles_total",
     "Number of Service reconciles",
     [],
@@ -119,11 +128,11 @@ export function exportControllerMetrics(
 
 /** Exports `troupe_leader`, and client-go's gauge if leader election is on. */
 export function exportLeaderMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   { role, lease }: Pick<ControllerLeadership, "role" | "lease">,
 ): void {
   const isLeader = role() === "leader"
-  to.gauge(
+  exporter.gauge(
     "troupe_leader",
     "1 if this controller assigns addresses, 0 if it stands by",
     [],
@@ -131,7 +140,7 @@ export function exportLeaderMetrics(
   )
   const name = lease()
   if (name === undefined) return
-  to.gauge(
+  exporter.gauge(
     "leader_election_master_status",
     "Gauge of if the reporting system is master of the relevant lease, 0 indicates backup, 1 indicates master",
     ["name"],

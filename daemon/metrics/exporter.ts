@@ -1,6 +1,6 @@
 import type { Histogram } from "../../common/work-meter.ts"
 
-/** Collects the metrics of one scrape. Values are read from the actors each time. */
+/** Collects the metrics for one Prometheus scrape. Every scrape reads current values from the actors. */
 export interface MetricsExporter {
   /** Exports a gauge. Each sample lists its label values in the order of `labels`. */
   readonly gauge: (name: string, help: string, labels: readonly string[], samples: MetricSamples) => void

@@ -2,22 +2,22 @@ import type { BgpReport, BgpSessionReport } from "../../actors/session/messages.
 import { routeRejectionReasons } from "../../protocols/bgp/rib-in.ts"
 import { type MetricsExporter, type MetricSamples, toUnlabeledMetricSample } from "./exporter.ts"
 
-/** Exports the metrics of imported routes and BGP listeners. */
+/** Exports the metrics of routes that are learned from BGP peers, and of the sockets that accept incoming BGP connections. */
 export function exportRouteImportMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   sessions: readonly BgpSessionReport[],
   { listeners = [], kernel }: Pick<BgpReport, "listeners" | "kernel">,
 ): void {
   const importing = sessions.flatMap(({ address, port, transport, imported }) =>
     imported === undefined ? [] : [{ labels: [`${address}:${port}`, transport.vrf ?? "default"], imported }],
   )
-  to.gauge(
+  exporter.gauge(
     "troupe_bgp_imported_prefixes",
     "Number of routes imported from the peer",
     ["peer", "vrf"],
     importing.map(({ labels, imported }) => [labels, imported.accepted]),
   )
-  to.counter(
+  exporter.counter(
     "troupe_bgp_import_rejected_total",
     "Routes from the peer that were rejected, by reason",
     ["peer", "vrf", "reason"],
@@ -28,34 +28,44 @@ export function exportRouteImportMetrics(
   const labels = ["address", "port", "vrf"]
   const toListenerSamples = (value: (listener: (typeof listeners)[number]) => number): MetricSamples =>
     listeners.map((listener) => [[listener.address, String(listener.port), listener.vrf ?? "default"], value(listener)])
-  to.gauge(
+  exporter.gauge(
     "troupe_bgp_listener_up",
     "1 if the speaker listens for BGP connections on this port, 0 if it does not",
     labels,
     toListenerSamples(({ error }) => Number(error === undefined)),
   )
-  to.counter(
+  exporter.counter(
     "troupe_bgp_connections_accepted_total",
     "Accepted connections from configured peers",
     labels,
     toListenerSamples(({ accepted }) => accepted),
   )
-  to.counter(
+  exporter.counter(
     "troupe_bgp_connections_refused_total",
     "Refused connections from addresses that are not configured peers",
     labels,
     toListenerSamples(({ refused }) => refused),
   )
   if (kernel === undefined) return
-  to.gauge("troupe_kernel_routes", "Imported routes in the kernel's tables", [], toUnlabeledMetricSample(kernel.routes))
-  to.gauge("troupe_kernel_rules", "Policy routing rules for imported routes", [], toUnlabeledMetricSample(kernel.rules))
-  to.gauge(
+  exporter.gauge(
+    "troupe_kernel_routes",
+    "Imported routes in the kernel's tables",
+    [],
+    toUnlabeledMetricSample(kernel.routes),
+  )
+  exporter.gauge(
+    "troupe_kernel_rules",
+    "Policy routing rules for imported routes",
+    [],
+    toUnlabeledMetricSample(kernel.rules),
+  )
+  exporter.gauge(
     "troupe_kernel_routes_unreachable",
     "Imported routes whose next hop this host cannot reach",
     [],
     toUnlabeledMetricSample(kernel.unreachable),
   )
-  to.gauge(
+  exporter.gauge(
     "troupe_kernel_changes_failed",
     "Route and rule changes that the kernel rejected",
     [],

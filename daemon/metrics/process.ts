@@ -20,7 +20,9 @@ function watchProcess(): prom.Registry {
  */
 const sampleIntervalMs = 100
 
-/** Replaces prom-client's event loop metrics. The sampling interval is subtracted from the lag. */
+/**
+ * Registers event loop lag metrics in place of prom-client's own. Unlike those, they do not count the sampling interval as lag.
+ */
 function watchEventLoop(registry: prom.Registry): void {
   const delay = monitorEventLoopDelay({ resolution: sampleIntervalMs })
   delay.enable()
@@ -55,18 +57,18 @@ export function exportProcessMetrics(): Promise<string> {
 }
 
 /** Exports the `process_*` metrics that Go's client has and prom-client lacks. */
-export function exportExtraProcessMetrics(to: MetricsExporter): void {
+export function exportExtraProcessMetrics(exporter: MetricsExporter): void {
   const [names = "", values = ""] = read("net/netstat").match(/^IpExt: .*$/gm) ?? []
   const readOctets = (name: string) => Number(values.split(" ")[names.split(" ").indexOf(name)] ?? 0)
   const received = "process_network_receive_bytes_total"
-  to.counter(
+  exporter.counter(
     received,
     "Number of bytes received by the process over the network.",
     [],
     toUnlabeledMetricSample(readOctets("InOctets")),
   )
   const sent = "process_network_transmit_bytes_total"
-  to.counter(
+  exporter.counter(
     sent,
     "Number of bytes sent by the process over the network.",
     [],
@@ -74,7 +76,12 @@ export function exportExtraProcessMetrics(to: MetricsExporter): void {
   )
   const limit = /^Max address space +(\d+)/m.exec(read("limits"))?.[1] ?? 2 ** 64
   const name = "process_virtual_memory_max_bytes"
-  to.gauge(name, "Maximum amount of virtual memory available in bytes.", [], toUnlabeledMetricSample(Number(limit)))
+  exporter.gauge(
+    name,
+    "Maximum amount of virtual memory available in bytes.",
+    [],
+    toUnlabeledMetricSample(Number(limit)),
+  )
 }
 
 function read(file: string): string {

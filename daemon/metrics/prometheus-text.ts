@@ -4,11 +4,11 @@ import type { MetricsExporter } from "./exporter.ts"
 import { exportExtraProcessMetrics, exportProcessMetrics } from "./process.ts"
 
 /** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
-export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<void> | void): Promise<string> {
+export async function renderMetricsText(fill: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
   const toLabels = (names: readonly string[], values: readonly string[]) =>
     Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
-  const to: MetricsExporter = {
+  const exporter: MetricsExporter = {
     gauge(name, help, labels, samples) {
       const gauge = new prom.Gauge({ name, help, labelNames: [...labels], registers: [registry] })
       for (const [values, value] of samples) gauge.set(toLabels(labels, values), value)
@@ -22,8 +22,8 @@ export async function renderMetricsText(fill: (to: MetricsExporter) => Promise<v
       registry.registerMetric(new PrecomputedHistogram({ name, help, labelNames: [...labels], registers: [] }, all))
     },
   }
-  await fill(to)
-  exportExtraProcessMetrics(to)
+  await fill(exporter)
+  exportExtraProcessMetrics(exporter)
   return `${await registry.metrics()}${await exportProcessMetrics()}`
 }
 

@@ -3,14 +3,16 @@ import type { ApiRequestCounter } from "../../kubernetes/client/counters.ts"
 import { httpMethodsByVerb } from "../../kubernetes/client/verbs.ts"
 import type { MetricsExporter } from "./exporter.ts"
 
-/** Exports API request metrics under client-go's names, and ours by resource. */
+/**
+ * Exports the counts of Kubernetes API requests, both under client-go's metric names and in Troupe's own per-resource metrics.
+ */
 export function exportApiRequestMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   host: string,
   requests: readonly ApiRequestCounter[],
 ): void {
   const byOutcome = Map.groupBy(requests, ({ verb, code }) => `${httpMethodsByVerb[verb]} ${code}`)
-  to.counter(
+  exporter.counter(
     "rest_client_requests_total",
     "Number of HTTP requests, partitioned by status code, method, and host.",
     ["code", "host", "method"],
@@ -20,7 +22,7 @@ export function exportApiRequestMetrics(
       return [[code === "unreachable" ? "<error>" : code, host, method], sum(group.map(({ count }) => count))]
     }),
   )
-  to.histogram(
+  exporter.histogram(
     "rest_client_request_duration_seconds",
     "Request latency in seconds. Broken down by verb, and host.",
     ["verb", "host"],
@@ -29,13 +31,13 @@ export function exportApiRequestMetrics(
       return first === undefined ? [] : [[[method, host], others.reduce(mergeHistograms, first)] as const]
     }),
   )
-  to.counter(
+  exporter.counter(
     "troupe_api_requests_total",
     "Requests to the Kubernetes API server",
     ["verb", "resource", "code"],
     requests.map(({ verb, resource, code, count }) => [[verb, resource, code], count]),
   )
-  to.counter(
+  exporter.counter(
     "troupe_api_request_seconds_total",
     "Total time until the response headers of the Kubernetes API server arrived",
     ["verb", "resource", "code"],

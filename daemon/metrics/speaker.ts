@@ -11,64 +11,64 @@ import type { WorkQueueMetrics } from "./work.ts"
 const drainCauses = ["drain-command", "drain-taint", "out-of-service", "leaving"] as const
 
 /** Exports the speaker's metrics. Those of MetalLB keep their names and labels. */
-export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetrics): void {
+export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: SpeakerMetrics): void {
   const { node, announced, layer2, sessions } = metrics
-  to.gauge(
+  exporter.gauge(
     "metallb_speaker_announced",
     "Services being announced from this node. This is desired state only",
     ["service", "protocol", "node", "ip"],
     announced.map(({ service, protocol, ip }) => [[service, protocol, node, ip], 1]),
   )
-  to.counter(
+  exporter.counter(
     "metallb_layer2_requests_received",
     "Number of layer2 requests received for owned IPs",
     ["ip"],
     toLabeledMetricSamples(layer2.requestsReceived),
   )
-  to.counter(
+  exporter.counter(
     "metallb_layer2_responses_sent",
     "Number of layer2 responses sent for owned IPs",
     ["ip"],
     toLabeledMetricSamples(layer2.responsesSent),
   )
-  to.counter(
+  exporter.counter(
     "metallb_layer2_gratuitous_sent",
     "Number of gratuitous layer2 packets sent for owned IPs",
     ["ip"],
     toLabeledMetricSamples(layer2.gratuitousSent),
   )
-  to.counter(
+  exporter.counter(
     "troupe_layer2_frames_dropped_total",
     "Invalid ARP and NDP frames that were dropped, by reason",
     ["reason"],
     toLabeledMetricSamples(layer2.dropped ?? {}),
   )
-  to.gauge(
+  exporter.gauge(
     "troupe_draining",
     "1 while this node is draining, by cause",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
-  to.counter(
+  exporter.counter(
     "troupe_layer2_handovers_total",
     "Layer 2 addresses handed over to another node, by whether that node's takeover was confirmed in time",
     ["outcome"],
     toLabeledMetricSamples(metrics.handOvers),
   )
   const { liveness } = layer2
-  if (liveness !== undefined) exportLivenessMetrics(to, liveness)
-  if (metrics.policies !== undefined) exportPolicyMetrics(to, metrics.policies)
-  exportSplitBrainWitnessMetrics(to, metrics.witness)
-  exportBgpMetrics(to, sessions)
-  exportRouteImportMetrics(to, sessions, metrics)
-  exportBfdMetrics(to, metrics.bfd)
-  to.counter(
+  if (liveness !== undefined) exportLivenessMetrics(exporter, liveness)
+  if (metrics.policies !== undefined) exportPolicyMetrics(exporter, metrics.policies)
+  exportSplitBrainWitnessMetrics(exporter, metrics.witness)
+  exportBgpMetrics(exporter, sessions)
+  exportRouteImportMetrics(exporter, sessions, metrics)
+  exportBfdMetrics(exporter, metrics.bfd)
+  exporter.counter(
     "troupe_bfd_packets_dropped_total",
     "Dropped BFD packets, by reason",
     ["reason"],
     toLabeledMetricSamples(metrics.bfdDropped ?? {}),
   )
-  exportK8sClientMetrics(to, {
+  exportK8sClientMetrics(exporter, {
     updates: metrics.updates,
     updateErrors: metrics.updateErrors,
     isLoaded: metrics.isConfigurationLoaded,
@@ -76,7 +76,7 @@ export function exportSpeakerMetrics(to: MetricsExporter, metrics: SpeakerMetric
   })
 }
 
-/** Returns the work queues under the names of MetalLB's controllers. */
+/** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */
 export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
@@ -85,14 +85,14 @@ export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics)
 }
 
 /** Exports the metrics of election policies, which change how the node that announces a layer 2 address is chosen. */
-function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
-  to.gauge(
+function exportPolicyMetrics(exporter: MetricsExporter, { state, claims }: ElectionPoliciesStatus): void {
+  exporter.gauge(
     "troupe_layer2_election_policies",
     "1 while layer 2 election policies choose the announcing nodes, 0 while MetalLB's default election does",
     [],
     toUnlabeledMetricSample(state === "on"),
   )
-  to.gauge(
+  exporter.gauge(
     "troupe_layer2_sticky_claims",
     "Addresses that the sticky election policy keeps on this node",
     [],
@@ -101,8 +101,8 @@ function exportPolicyMetrics(to: MetricsExporter, { state, claims }: ElectionPol
 }
 
 /** Exports the metrics of layer 2 failure detection. */
-function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: Layer2LivenessReport): void {
-  to.counter(
+function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yielded }: Layer2LivenessReport): void {
+  exporter.counter(
     "troupe_layer2_takeovers_total",
     "Addresses taken over from a failed node before gossip detected the failure, by reason",
     ["reason"],
@@ -137,14 +137,14 @@ function exportLivenessMetrics(to: MetricsExporter, { counts, taken, yielded }: 
       "Heartbeat pings that were repeated because no ack arrived in time",
     ],
   ] as const
-  for (const [name, count, help] of counters) to.counter(name, help, [], toUnlabeledMetricSample(count))
-  to.gauge(
+  for (const [name, count, help] of counters) exporter.counter(name, help, [], toUnlabeledMetricSample(count))
+  exporter.gauge(
     "troupe_layer2_taken_addresses",
     "Addresses that this node announces because the node elected for them has failed",
     [],
     toUnlabeledMetricSample(taken.length),
   )
-  to.gauge(
+  exporter.gauge(
     "troupe_layer2_yielded_addresses",
     "Addresses that this node is elected for, but leaves to another speaker that announces them",
     [],

@@ -2,13 +2,13 @@ import { createHistogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
 import type { HttpHandlerResponse, HttpHandler, HttpRequestHead } from "../http/serve.ts"
 
-/** The latency buckets in seconds. Like controller-runtime's webhooks, they use the Prometheus client's defaults. */
+/** The histogram buckets for webhook latency, in seconds. They are Prometheus' default buckets, as in controller-runtime. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 export interface InstrumentedWebhooks {
   readonly handler: HttpHandler
   readonly refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined
-  readonly exportMetrics: (to: MetricsExporter) => void
+  readonly exportMetrics: (exporter: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
@@ -53,8 +53,8 @@ export function instrumentWebhooks(
       if (refused !== undefined && refused.status !== 404) count(head.path, refused.status, 0)
       return refused
     },
-    exportMetrics(to) {
-      to.counter(
+    exportMetrics(exporter) {
+      exporter.counter(
         "controller_runtime_webhook_requests_total",
         "Total number of admission requests by HTTP status code.",
         ["webhook", "code"],
@@ -62,13 +62,13 @@ export function instrumentWebhooks(
           [...byStatus].map(([status, count]) => [[path, String(status)], count] as const),
         ),
       )
-      to.gauge(
+      exporter.gauge(
         "controller_runtime_webhook_requests_in_flight",
         "Current number of admission requests being served.",
         ["webhook"],
         [...inFlight].map(([path, count]) => [[path], count]),
       )
-      to.histogram(
+      exporter.histogram(
         "controller_runtime_webhook_latency_seconds",
         "Histogram of the latency of processing admission requests",
         ["webhook"],

@@ -3,15 +3,15 @@ import { type MetricsExporter, toUnlabeledMetricSample } from "./exporter.ts"
 
 /** Exports the metrics of the witness, the Redis server that detects split brains. Does nothing if none is configured. */
 export function exportSplitBrainWitnessMetrics(
-  to: MetricsExporter,
+  exporter: MetricsExporter,
   witness: SplitBrainWitnessStatus | undefined,
 ): void {
   if (witness === undefined) return
   const { up, claims, unclaimed, conflicts, yielded, counts } = witness
   const exportGauge = (name: string, help: string, value: number) =>
-    to.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
+    exporter.gauge(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   const exportCounter = (name: string, help: string, value: number) =>
-    to.counter(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
+    exporter.counter(`troupe_witness_${name}`, help, [], toUnlabeledMetricSample(value))
   exportGauge("up", "1 if the split-brain witness (Redis) is reachable, 0 if it is not", Number(up === true))
   exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
   exportGauge(

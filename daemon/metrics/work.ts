@@ -8,7 +8,7 @@ export interface WorkQueueMetrics {
   readonly counts: WorkQueueCounts
   /** The number of queue items that can be processed concurrently. */
   readonly workers: number
-  /** True if items are processed at once instead of being queued. */
+  /** True if the work is done at once without a real queue, although it is reported in the work queue metrics. */
   readonly isUnqueued?: boolean
 }
 
@@ -19,59 +19,59 @@ export const toWorkQueueMetrics = (name: string, { work, workers }: ReconcilerCo
 })
 
 /** Exports the work queue and reconcile metrics of client-go and controller-runtime. */
-export function exportWorkQueueMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
-  const queues = all.filter(({ isUnqueued }) => isUnqueued !== true)
+export function exportWorkQueueMetrics(exporter: MetricsExporter, allQueues: readonly WorkQueueMetrics[]): void {
+  const queues = allQueues.filter(({ isUnqueued }) => isUnqueued !== true)
   const labels = ["name", "controller"]
   const toQueueSamples = (value: (counts: WorkQueueCounts) => number): MetricSamples =>
     queues.map(({ name, counts }) => [[name, name], value(counts)])
-  to.gauge(
+  exporter.gauge(
     "workqueue_depth",
     "Current depth of workqueue by workqueue and priority",
     [...labels, "priority"],
     // The `priority` label is always empty, as in MetalLB.
     queues.map(({ name, counts }) => [[name, name, ""], counts.depth]),
   )
-  to.counter(
+  exporter.counter(
     "workqueue_adds_total",
     "Total number of adds handled by workqueue",
     labels,
     toQueueSamples(({ adds }) => adds),
   )
-  to.counter(
+  exporter.counter(
     "workqueue_retries_total",
     "Total number of retries handled by workqueue",
     labels,
     toQueueSamples(({ results }) => results.error + results.requeue_after),
   )
-  to.gauge(
+  exporter.gauge(
     "workqueue_unfinished_work_seconds",
     "How many seconds of work is in progress and not observed by work_duration yet",
     labels,
     toQueueSamples(({ unfinishedSeconds }) => unfinishedSeconds),
   )
-  to.gauge(
+  exporter.gauge(
     "workqueue_longest_running_processor_seconds",
     "How many seconds the longest running processor of the workqueue has been running",
     labels,
     toQueueSamples(({ longestRunningSeconds }) => longestRunningSeconds),
   )
-  to.histogram(
+  exporter.histogram(
     "workqueue_queue_duration_seconds",
     "How long in seconds an item stays in workqueue before being requested",
     labels,
     queues.map(({ name, counts }) => [[name, name], counts.queueSeconds]),
   )
-  to.histogram(
+  exporter.histogram(
     "workqueue_work_duration_seconds",
     "How long in seconds processing an item from workqueue takes",
     labels,
     queues.map(({ name, counts }) => [[name, name], counts.workSeconds]),
   )
-  exportReconcileMetrics(to, all)
+  exportReconcileMetrics(exporter, allQueues)
 }
 
-function exportReconcileMetrics(to: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
-  to.counter(
+function exportReconcileMetrics(exporter: MetricsExporter, all: readonly WorkQueueMetrics[]): void {
+  exporter.counter(
     "controller_runtime_reconcile_total",
     "Total number of reconciliations per controller",
     ["controller", "result"],
@@ -81,25 +81,25 @@ function exportReconcileMetrics(to: MetricsExporter, all: readonly WorkQueueMetr
   )
   const toControllerSamples = (value: (work: WorkQueueMetrics) => number): MetricSamples =>
     all.map((work) => [[work.name], value(work)])
-  to.counter(
+  exporter.counter(
     "controller_runtime_reconcile_errors_total",
     "Total number of reconciliation errors per controller",
     ["controller"],
     toControllerSamples(({ counts }) => counts.results.error),
   )
-  to.gauge(
+  exporter.gauge(
     "controller_runtime_active_workers",
     "Number of currently used workers per controller",
     ["controller"],
     toControllerSamples(({ counts }) => counts.active),
   )
-  to.gauge(
+  exporter.gauge(
     "controller_runtime_max_concurrent_reconciles",
     "Maximum number of concurrent reconciles per controller",
     ["controller"],
     toControllerSamples(({ workers }) => workers),
   )
-  to.histogram(
+  exporter.histogram(
     "controller_runtime_reconcile_time_seconds",
     "Length of time per reconciliation per controller",
     ["controller"],

@@ -8,7 +8,10 @@ import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
 export interface PacketThreadConfig extends CommonThreadConfig {
-  /** The file descriptors that the thread has open, from `createFileDescriptorTable()`. After a crash, the new thread closes them. */
+  /**
+   * The table of this thread's open file descriptors, from `createFileDescriptorTable()`. If the thread crashes, the thread that
+   * replaces it closes them.
+   */
   readonly descriptors: SharedArrayBuffer
 }
 

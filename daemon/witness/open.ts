@@ -43,8 +43,8 @@ export function openSplitBrainWitness(
 }
 
 /**
- * Returns a witness client that connects on first use. It connects anew after each failure, because the password and CA files
- * may appear late or change.
+ * Returns a client for the Redis server that detects split brains. The client connects on first use. After each failure it
+ * reconnects and rereads the password and CA files, because they may appear late or change.
  */
 function openLazily(displayUrl: string, open: () => Promise<SplitBrainWitnessStore>): SplitBrainWitnessStore {
   let opened: Promise<SplitBrainWitnessStore> | undefined

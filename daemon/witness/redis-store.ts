@@ -11,7 +11,10 @@ import { addressClaimLuaScript } from "./script.ts"
 import type { SplitBrainWitnessAddress } from "./address.ts"
 
 const addressesPerScript = 64
-/** The lifetime of an address's epoch counter in Redis. It must outlive every claim, even one of a partitioned node. */
+/**
+ * How long Redis keeps the counter that numbers the nodes' claims to announce an address. The counter must outlive every claim,
+ * even the claim of a node that is cut off from the network.
+ */
 const counterTtlMs = 30 * 24 * 3600 * 1000
 const connectWithinMs = 2000
 const commandWithinMs = 1500

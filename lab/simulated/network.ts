@@ -9,7 +9,10 @@ import type { LabNetwork } from "../network.ts"
 import { getClientInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
-/** The maximum simulated time per step. After a longer pause, such as Ctrl-Z, the simulation resumes where it was. */
+/**
+ * The most simulated time that passes in one step. If the process is paused for longer, for example by Ctrl-Z, the simulation
+ * does not catch up with real time.
+ */
 const maxCatchUpMs = 1_000
 
 /** A lab network that runs in the network simulator instead of network namespaces. The simulated clock follows real time. */
@@ -32,7 +35,7 @@ export class SimulatedNetwork implements LabNetwork {
     this.#clock = this.#followRealTime()
   }
 
-  /** Returns the environment for a new process on the host. */
+  /** Boots a simulated host, and returns the clock, timers and sockets for a new process on that host. */
   boot(host: LabHost): ActorEnvironment {
     const linkLocal = host.address6.replace(/^.*::/, "fe80::")
     const environment = this.#simulator.environment(host.name, { addresses: [host.address, host.address6, linkLocal] })

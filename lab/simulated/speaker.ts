@@ -63,8 +63,8 @@ export function startSimulatedSpeaker(
 }
 
 /**
- * Makes the actors of the speaker's worker threads run in the current thread. The thread for diagnostic probes is omitted,
- * because it tests the kernel's packet forwarding, which is not simulated.
+ * Makes the actors of the speaker's worker threads run in the current thread. The thread for diagnostic network probes is left
+ * out, because the simulator does not model the kernel's packet forwarding.
  */
 const inlineThreads = ({ layer2, bgp, bfd, gossip }: SpeakerConfig["threads"]): SpeakerConfig["threads"] =>
   omitUndefined({

@@ -28,7 +28,7 @@ export type TrafficKind = "sockets" | "frames"
 export interface SimulatedFaultControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: TrafficKind): void
-  /** Ends the matching partitions, or all of them if no host is named. */
+  /** Ends the network partitions that involve the given hosts. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<NetworkConditions>): void
   /** Sets additional packet loss in one direction, from 0 to 1. */
@@ -157,7 +157,7 @@ export const toNetworkFailure = (code: string, message: string) => err<NetworkEr
 /** Returns the wildcard address of the same family as `address`. */
 export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
 
-/** The bound ports of one protocol on all hosts. A port is free again when its process has died. */
+/** Tracks the bound TCP or UDP ports of all simulated hosts. A port becomes free when the process that bound it dies. */
 export class BoundPortTable<Handlers> {
   readonly #fabric: SimulatedNetworkTopology
   readonly #protocol: "TCP" | "UDP"

@@ -20,8 +20,8 @@ interface Task {
 const stepLimit = 20_000_000
 const traceLimit = 200_000
 /**
- * The number of simulation steps per iteration of Node's event loop. Steps are batched, because an iteration takes longer
- * than most steps. Promise callbacks still run after each step.
+ * The number of simulation steps in one iteration of Node's event loop. Running only one step per iteration would be slow.
+ * Promise callbacks still run after each step.
  */
 const stepsPerRound = 32
 
@@ -92,7 +92,10 @@ export class SimulationScheduler {
     return share > 0 && this.random.u32() / 2 ** 32 < share
   }
 
-  /** Runs one step. If none is due by `untilMs`, advances the clock to that time and returns false. */
+  /**
+   * Runs the next task or timer of the simulation. If none is due by `untilMs`, advances the clock to that time and returns
+   * false.
+   */
   async step(untilMs: number): Promise<boolean> {
     const isBusy = this.#step(untilMs)
     if (isBusy) await new Promise((resolve) => setImmediate(resolve))

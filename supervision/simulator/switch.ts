@@ -45,7 +45,10 @@ export class SimulatedSwitch {
     return learned !== undefined && this.options.answers === "proxy" ? proxyMac : learned
   }
 
-  /** Returns the MAC that a packet for `ip` ends up at. This is `mac`, unless `mac` is the switch's own proxy ARP address. */
+  /**
+   * Returns the MAC address that finally receives a packet for `ip` that was sent to `mac`. The two differ only if `mac` is the
+   * switch's own address, which it uses for proxy ARP.
+   */
   resolveDestination(ip: string, mac: string | undefined): string | undefined {
     return mac === proxyMac ? this.#table.get(ip) : mac
   }

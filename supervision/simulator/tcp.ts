@@ -92,7 +92,7 @@ export class SimulatedTcp {
 
 type Segment = { readonly kind: "data"; readonly bytes: Uint8Array } | { readonly kind: "end" | "reset" }
 
-/** One end of a connection. */
+/** One end of a simulated TCP connection. */
 class Side implements TcpConnection {
   readonly host: SimulatedHost
   readonly process: SimulatedProcess
@@ -192,7 +192,7 @@ class Side implements TcpConnection {
       }
       return
     }
-    // Data may arrive before the SYN-ACK.
+    // The simulator may deliver data before the SYN-ACK. In that case, treat the connection as established.
     if (!this.#isOpen) this.open()
     this.#fabric.schedule.note(this.host.name, `tcp ${segment.kind} from ${this.remote.address}:${this.remote.port}`)
     switch (segment.kind) {

@@ -35,11 +35,11 @@ export interface ViewModelOptions {
   readonly atMs: number
   /** By kind, the error of each collection that cannot be read or may be out of date. */
   readonly readErrors?: ReadonlyMap<string, string>
-  /** Selects the Services to show. Pools count all Services. */
+  /** Selects the Services to show. The usage of pools still includes the Services that are hidden. */
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** By address, the new announcing node after a fail-over that the ServiceL2Status does not show yet. */
+  /** Maps an address to the node that took it over in a recent fail-over, until the ServiceL2Status shows that node. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
@@ -115,7 +115,7 @@ interface CachedPools {
   readonly pools: readonly PoolViewModel[]
 }
 
-/** The latest pool models of each cluster. */
+/** Caches the most recently built view models of each cluster's IPAddressPools. */
 const pools = new WeakMap<KubernetesObjectMap, CachedPools>()
 
 /** Returns the cached pool models if the inputs in `from` are unchanged. Otherwise calls `fill` and caches its result. */
@@ -138,7 +138,10 @@ const compareBy =
 
 const getSessionKey = ({ node, router }: Pick<BgpSessionViewModel, "node" | "router">): string => `${node} ${router}`
 
-/** Maps each node that runs a speaker or controller Pod, as `component` selects, to whether such a Pod is ready. */
+/**
+ * Returns, for each node, whether its Pod of the given `component` (speaker or controller) is ready. Nodes without such a Pod are
+ * omitted.
+ */
 function getReadinessByNode(
   pods: readonly JsonObject[],
   component: "speaker" | "controller",
@@ -172,8 +175,8 @@ function buildNodeModels(
 }
 
 /**
- * The age after which a SilentNodeReport is ignored. A speaker renews its report at least every 15 s, and after a
- * minute the Node's status shows the failure.
+ * The age after which a SilentNodeReport, a speaker's report of unreachable nodes, is ignored. A speaker renews its report at
+ * least every 15 s. After a minute, the Node's own status shows the failure.
  */
 const freshMs = 60_000
 
@@ -248,7 +251,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** The other fields except `answering`, serialized. It is compared to decide whether a cached Service model is still valid. */
+  /** A serialized copy of this object's fields, except `answering`. If it changes, the cached Service view models are rebuilt. */
   readonly text: string
 }
 
@@ -262,7 +265,7 @@ interface CachedService {
 
 const serviceCache = new WeakMap<ServiceFields, CachedService>()
 
-/** Returns the previous model of a Service if its inputs are unchanged. */
+/** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
 function getServiceModel(
   fields: ServiceFields,
   reported: ReportedAnnouncements,

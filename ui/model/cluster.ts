@@ -35,12 +35,12 @@ export interface WatchedClusterState {
   readonly isComplete: () => boolean
   readonly model: () => ClusterViewModel
   readonly past: LiveEventHistory
-  /** Finds the controllers and speakers. */
+  /** Finds the running controllers and speakers of the cluster. */
   readonly daemons: () => Promise<FoundDaemons>
   readonly stop: () => Promise<void>
 }
 
-/** Watches a cluster with the user's rights, and calls `onChange` after each change. */
+/** Watches a cluster's objects with the user's credentials, and calls `onChange` after each change. */
 export function watchClusterState(
   cluster: ApiServerClient,
   { place, scope, installNamespace, lbClass }: WatchClusterOptions,

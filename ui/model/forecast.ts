@@ -4,7 +4,7 @@ import { parseIp } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
 import type { PoolViewModel, AddressRangeViewModel } from "./view-model.ts"
 
-/** The minimum length of history for a forecast. A shorter one gives no useful result. */
+/** The minimum time span of event history that is needed to forecast when a pool will be full. */
 const minHistoryMs = 86_400_000
 
 /**

@@ -83,7 +83,7 @@ function* checkCluster({
 }
 
 function* checkSessions({ routers, sessions, nodes, readErrors }: ClusterHealthInput): Iterable<LinkedCheck> {
-  // A speaker that is down is reported once, and not again for each of its sessions.
+  // If a speaker is down, report that as one problem. Do not also report each of its BGP sessions as down.
   const running = new Set(
     nodes.flatMap(({ name, speaker }) => (speaker === "ready" || speaker === "not-known" ? name : [])),
   )

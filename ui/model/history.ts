@@ -16,11 +16,11 @@ import { buildPastViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface LiveEventHistory {
-  /** Returns the latest entries, oldest first. */
+  /** Returns the latest `count` entries of the event history, oldest first. */
   readonly newest: (count: number) => readonly HistoryEntryWithSource[]
-  /** Returns the events of an address, Service, node or router. An empty name selects all. */
+  /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
   readonly getTimeline: (name: string) => EventTimeline
-  /** Returns the view model at an earlier time, in Unix milliseconds. */
+  /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly model: (atMs: number, now: ClusterViewModel) => ClusterViewModel
   readonly sessions: () => readonly BgpSessionHistory[]
   /** The subnets of each node's interfaces, by node name. */
@@ -34,14 +34,14 @@ export interface LiveEventHistory {
 const maxKept = 300_000
 const maxGrouped = 10_000
 const maxShown = 1_000
-/** The maximum number of daemons to follow. Each needs its own connection through the API server. */
+/** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
 const maxFollowed = 200
 const waitSeconds = 20
 /** How long history entries are buffered, so that those of different nodes can be sorted. */
 const gatherMs = 50
-/** Interval at which new daemons are discovered. */
+/** How often the controller and speaker Pods are listed, to find new ones. */
 const discoveryIntervalMs = 30_000
-/** Delay of the next discovery after an error, since the Pod may have been replaced. */
+/** How soon the controller and speaker Pods are listed again after a history request fails. The Pod may have been replaced. */
 const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */

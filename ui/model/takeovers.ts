@@ -40,8 +40,8 @@ export class Layer2FailoverTracker {
   }
 
   /**
-   * Keeps showing `node` as the announcing node for a second, because the old ServiceL2Status is deleted before the new one
-   * exists.
+   * Handles the deletion of a ServiceL2Status. `node` is still shown as the announcing node for one second, because in a
+   * fail-over the old status object is deleted before the new one is created.
    */
   onStatusDeleted(ips: readonly string[], node: string): void {
     const previous = { node }

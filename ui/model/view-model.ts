@@ -25,7 +25,7 @@ export interface ClusterHealth {
   readonly severity: Severity
   /** The key figures of the cluster, such as "21/24 BGP sessions up". */
   readonly counts: readonly ClusterHealthSummaryItem[]
-  /** Failed checks, then those that could not be completed. */
+  /** The cluster health checks that failed, followed by the checks that could not be completed. */
   readonly problems: readonly ClusterHealthSummaryItem[]
 }
 
@@ -39,7 +39,7 @@ export interface ClusterHealthSummaryItem {
   readonly service?: string
 }
 
-/** The severity of a problem or event. The page uses it as a CSS class. */
+/** The severity of a problem or event. The dashboard uses it as a CSS class. */
 export type Severity = "good" | "warn" | "bad" | "plain"
 
 /** The difference between two versions of the view model. */
@@ -50,7 +50,7 @@ export interface ViewModelUpdate {
   readonly model: Partial<Omit<ClusterViewModel, "services">>
   /** The Services that were added or changed since the previous version. */
   readonly services: readonly ServiceViewModel[]
-  /** Keys of removed Services. */
+  /** The `namespace/name` of each Service that was removed since the previous version. */
   readonly removed: readonly string[]
 }
 
@@ -63,7 +63,7 @@ export interface NodeViewModel {
    * cannot be read, or that the view model describes a past time.
    */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
-  /** The reason why the node may not announce. Absent if it is eligible. */
+  /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
   readonly problem?: string
   /** The subnet of the node's address. Absent until its speaker reports it. */
   readonly segment?: string
@@ -75,7 +75,7 @@ export interface ServiceViewModel {
   readonly key: string
   readonly addresses: readonly string[]
   readonly pool?: string
-  /** The Service's ports, such as `443/TCP`. Absent, like `createdMs`, in views of the past and in previews of manifests. */
+  /** The Service's ports, such as `443/TCP`. Absent when the dashboard shows a past state or a preview of manifests. */
   readonly ports?: readonly string[]
   /** When the Service was created, in Unix milliseconds. */
   readonly createdMs?: number
@@ -148,7 +148,7 @@ export interface TimelineEvent {
   readonly reason?: string
   /** If the event combines several history entries, the texts of the first 50 of them. */
   readonly details?: readonly string[]
-  /** Key of the Service that the event concerns. */
+  /** The `namespace/name` of the Service that the event concerns. */
   readonly service?: string
 }
 

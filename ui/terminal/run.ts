@@ -45,7 +45,7 @@ const refreshIntervalMs = 5_000
 const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000
 
-/** Shows the live screen until the user quits or `stopped` aborts. */
+/** Shows the `troupe top` screen until the user quits or the signal `stopped` is aborted. */
 export async function runTopScreen(
   options: TopCommandOptions,
   stopped: AbortSignal,

@@ -107,7 +107,9 @@ function renderProblems(
     )
 }
 
-/** Renders the overview. Problems get up to half of the rows, events at least a tenth, and Services the rest. */
+/**
+ * Renders the overview screen. Problems take at most half of the rows, and events at least a tenth. Services fill the other rows.
+ */
 function renderOverview(
   content: TopScreenContent,
   model: ClusterViewModel,

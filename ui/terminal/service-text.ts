@@ -16,6 +16,6 @@ export function getServiceStatus({
 export const formatAnnouncingNodes = ({ layer2, bgp }: ServiceViewModel): string =>
   [...layer2, ...(bgp.length > 0 ? [`BGP(${bgp.length})`] : [])].join()
 
-/** Returns the age in its largest unit, such as `41d`. */
+/** Returns the age of a Service in the largest fitting time unit, such as `41d`. */
 export const formatServiceAge = ({ createdMs }: ServiceViewModel, nowMs: number): string | undefined =>
   createdMs === undefined ? undefined : /^\d+\D/.exec(formatElapsed(nowMs - createdMs))?.[0]

@@ -1,4 +1,4 @@
-/** The part of the screen's state that keys change. */
+/** The view settings of `troupe top` that the user changes with the keyboard, such as the filter and the scroll position. */
 export interface TerminalViewState {
   /** The text that rows must contain. An empty filter matches everything. */
   readonly filter: string
@@ -10,7 +10,7 @@ export interface TerminalViewState {
   readonly from: number
 }
 
-/** The state at start-up and after Escape. */
+/** The view settings of `troupe top` at startup. The Escape key restores them. */
 export const initialTerminalViewState: TerminalViewState = {
   filter: "",
   isTyping: false,
@@ -26,7 +26,7 @@ export const matchesFilter = ({ filter }: TerminalViewState, text: string): bool
 const page = 10
 const maxFilterLength = 60
 
-/** Returns the state after a key press, or undefined if the key is not bound. */
+/** Returns the view settings of `troupe top` after a key press, or undefined if the key has no function. */
 export function applyKeyPress(state: TerminalViewState, key: string): TerminalViewState | undefined {
   if (state.isTyping) return editFilter(state, key)
   const scroll = (by: number): TerminalViewState => ({ ...state, from: Math.max(0, state.from + by) })

@@ -36,7 +36,7 @@ interface FollowedContent extends DashboardApiHandlers {
   readonly stop: () => Promise<void>
 }
 
-/** Starts watching a cluster, and returns the handlers for the page's requests. */
+/** Starts watching a cluster, and returns the handlers for the dashboard's API requests. */
 export async function startDashboardApi(
   cluster: ApiServerClient,
   options: DashboardApiOptions,

@@ -2,8 +2,8 @@ import { timingSafeEqual } from "node:crypto"
 import { type HttpHandlerResponse, type HttpRequestHead, textResponse } from "../../daemon/http/serve.ts"
 
 /**
- * Returns an error response for a wrong Host (DNS rebinding), a foreign Origin, or an API request without the token.
- * Returns undefined if the request is allowed.
+ * Checks a request to the dashboard. Returns an error response if the Host header is wrong (DNS rebinding), if the Origin is
+ * another site, or if an API request lacks the access token. Returns undefined if the request is allowed.
  */
 export function authorizeRequest(
   { path, header }: HttpRequestHead,
@@ -16,7 +16,7 @@ export function authorizeRequest(
   if (!["127.0.0.1", "localhost"].some(isOwn)) return textResponse("open this page as http://127.0.0.1", 403)
   const origin = header("origin")
   if (origin !== "" && origin !== `http://${host}`) return textResponse("cross-origin requests are not allowed", 403)
-  // Static files contain no cluster data.
+  // The dashboard's static files contain no cluster data, so they are served without the access token.
   if (!path.startsWith("/api/")) return undefined
   return isToken(header("authorization"), token) ? undefined : textResponse("the token is missing or invalid", 401)
 }

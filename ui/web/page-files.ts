@@ -23,17 +23,19 @@ const types: Readonly<Record<string, string>> = {
   svg: "image/svg+xml",
 }
 
-/** The import specifiers of the page's libraries. */
+/** The import specifiers of the JavaScript libraries that the dashboard uses. */
 const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 
 /** A JSON file that contains all of the dashboard's static files. It exists only in release builds. */
 const packed = new URL("./page.json", import.meta.url)
 
-/** Returns the page's static files, from a release's page.json or from the sources. */
+/**
+ * Returns the dashboard's static files. A release build reads them from `page.json`. Otherwise they are built from the sources.
+ */
 export const loadDashboardAssets = (): DashboardAssets =>
   fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as DashboardAssets) : buildDashboardAssets()
 
-/** Reads the page's files and strips the types. Nothing is bundled. */
+/** Reads the dashboard's source files, and converts TypeScript to JavaScript. The files are not bundled. */
 export function buildDashboardAssets(): DashboardAssets {
   const imports = libraries.map((name) => [name, `/libraries/${name}.js`])
   const map = JSON.stringify({ imports: Object.fromEntries(imports) as unknown })

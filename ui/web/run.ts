@@ -11,7 +11,7 @@ export interface DashboardRunOptions extends DashboardApiOptions {
 }
 
 /**
- * Serves the page until `stopped` aborts, and calls `onListening` with its URL.
+ * Serves the web dashboard until the signal `stopped` is aborted. Calls `onListening` with the dashboard's URL.
  * @throws {UserError} if Services cannot be listed or the port is in use.
  */
 export function runDashboard(

@@ -24,13 +24,13 @@ export interface DashboardApiHandlers {
   readonly explanation: (service: string) => ServiceExplanation | undefined
   /** Runs network tests for a Service. If `client` is not empty, also tests the return path to that IP address. */
   readonly diagnosis: (service: string, client: string) => Promise<Diagnosis | undefined>
-  /** Returns the events of an address, Service, node or router. An empty name selects all. */
+  /** Returns the events that concern the named address, Service, node or router. If the name is empty, returns all events. */
   readonly past: (subject: string) => EventTimeline
-  /** Returns the view model at an earlier time, in Unix milliseconds. */
+  /** Returns the cluster's view model as it was at `atMs`, a past time in Unix milliseconds. */
   readonly modelAt: (atMs: number) => ClusterViewModel
   /** Returns the state changes of all BGP sessions. */
   readonly sessionHistories: () => readonly BgpSessionHistory[]
-  /** Returns the speaker's details of a session, as text. */
+  /** Returns the details that a node's speaker reports about its BGP session with a router, as text. */
   readonly session: (node: string, router: string) => Promise<string>
   /** Returns the estimated milliseconds until a pool has no free address, for each pool whose usage is growing. */
   readonly fullInMs: () => Readonly<Record<string, number>>
@@ -50,11 +50,11 @@ export interface Dashboard {
 const maxPlanBytes = 8 * 1024 * 1024
 
 /**
- * Serves the page on loopback. Port 0 selects a free port.
+ * Serves the web dashboard on the loopback address. Port 0 selects a free port.
  * @throws {UserError} if the port cannot be opened.
  */
 export async function serveDashboard(content: DashboardApiHandlers, port: number): Promise<Dashboard> {
-  // 96 bits cannot be guessed, and the URL still fits 80 columns.
+  // The access token has 96 bits. That is too many to guess, but the dashboard's URL still fits in 80 columns.
   const token = randomBytes(12).toString("base64url")
   const { files, inlineScript } = loadDashboardAssets()
   const headers = {

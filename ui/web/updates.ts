@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ClusterViewModel, ServiceViewModel, ViewModelUpdate } from "../model/view-model.ts"
 
-/** Publishes versions of the view model to long-polling clients. */
+/** Sends each new version of the cluster's view model to the browsers that wait for it by long polling. */
 export interface ViewModelPublisher {
   /** Signals that the cluster has changed, which schedules a rebuild of the view model. */
   readonly touch: () => void
@@ -25,7 +25,7 @@ export function startViewModelPublisher(build: () => ClusterViewModel): ViewMode
   const waiting = new Set<() => void>()
   let version = 0
   let newest: Snapshot | undefined
-  /** The update from the previous version to the current one. */
+  /** The JSON update that turns the previous version of the view model into the current one. */
   let update = ""
   let timer: NodeJS.Timeout | undefined
   let isTouched = false
@@ -53,7 +53,7 @@ export function startViewModelPublisher(build: () => ClusterViewModel): ViewMode
     timer = setTimeout(rebuild, debounceMs)
   }
 
-  /** Returns a complete update, for clients that are more than one version behind. */
+  /** Returns the whole view model as a JSON update, for browsers that are more than one version behind. */
   const stringifyFullUpdate = (snapshot: Snapshot): string =>
     JSON.stringify({ version: String(version), isFull: true, ...listEverything(snapshot) } satisfies ViewModelUpdate)
 

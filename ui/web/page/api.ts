@@ -1,4 +1,4 @@
-/** Reads the token from the URL, and keeps it in sessionStorage for reloads. */
+/** Reads the dashboard's access token from the URL. The token is kept in sessionStorage, so that it survives a page reload. */
 function readToken(): string {
   const fromUrl = /^#token=(.+)$/.exec(location.hash)?.[1]
   if (fromUrl !== undefined) {

@@ -87,7 +87,10 @@ function formatViewCount(view: string, { services, pools, sessions }: ClusterVie
   return ""
 }
 
-/** Binds the shortcuts: digits select a view, / the search, and Escape closes the details. */
+/**
+ * Registers the dashboard's keyboard shortcuts. A digit selects a view, `/` opens the search, and Escape closes the details
+ * panel.
+ */
 function useKeys(view: string): void {
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {

@@ -3,8 +3,8 @@ import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../mo
 /** An event that the dashboard detects by comparing two consecutive versions of the view model. */
 export interface TimelineChange extends TimelineEvent {
   /**
-   * Changes with the same `group` are merged into one event. Its text is the count followed by `group`, as in "14 Services
-   * moved from node-1".
+   * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
+   * in "14 Services moved from node-1".
    */
   readonly group?: string
   readonly count?: number
@@ -85,7 +85,7 @@ function* diffService(
       text: `${ips} moved from ${from} to ${to}`,
       ...(reason !== undefined && { reason }),
     }
-  // Report a new problem only if no node announces the Service by layer 2.
+  // Report a Service's new problem as an event only if no node announces the Service by layer 2.
   if (problem !== undefined && problem !== old?.problem && to === "")
     yield { severity: "bad", group: `Services: ${problem}`, text: `${key}: ${problem}` }
 }

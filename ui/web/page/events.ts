@@ -35,7 +35,7 @@ export function TimelineEventItem({
   `
 }
 
-/** Lists the changes since the page was opened. */
+/** Lists the cluster events that have occurred since the dashboard was opened. */
 export const RecentEvents = ({ changes }: { readonly changes: readonly TimelineEvent[] }) => html`
   <section class="card events" aria-label="Events">
     <h3>Events</h3>

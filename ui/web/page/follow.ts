@@ -7,7 +7,7 @@ export interface DashboardState {
   readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
   readonly changes: readonly TimelineChange[]
-  /** The connection error, while disconnected. */
+  /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
 }
 

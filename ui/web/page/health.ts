@@ -17,7 +17,7 @@ export const HealthSummary = ({ health }: { readonly health: ClusterHealth }) =>
   <span class="counts">${health.counts.map((item) => html`<a class=${item.severity} href=${toItemHref(item)}>${item.text}</a>`)}</span>
 `
 
-/** Lists failed and incomplete checks, each with a link to its details. */
+/** Lists the cluster health checks that failed or could not be completed. Each has a link to its details. */
 export function ProblemList({ problems }: Pick<ClusterHealth, "problems">) {
   const [isExpanded, setExpanded] = useState(false)
   if (problems.length === 0) return null

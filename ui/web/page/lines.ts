@@ -35,7 +35,10 @@ export function BgpSessionLines({
   </svg>`
 }
 
-/** Returns true if the matching cards are all in one row. Otherwise a session's line would cross other cards and be misread. */
+/**
+ * Returns true if the cards that match `selector` are all in one row of the cluster map. With several rows, the line for a BGP
+ * session would cross unrelated cards.
+ */
 const isOneRow = (map: HTMLElement, selector: string): boolean =>
   new Set([...map.querySelectorAll(selector)].map((card) => card.getBoundingClientRect().top)).size === 1
 

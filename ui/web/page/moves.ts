@@ -9,7 +9,7 @@ interface Position {
 
 const moveMs = 450
 
-/** Animates addresses that move to another node. Returns the ref for the map's root element. */
+/** Animates an address that moves to another node on the cluster map. Returns a ref to attach to the map's root element. */
 export function useAddressMoveAnimation(services: readonly ServiceViewModel[]) {
   const root = useRef<HTMLElement>(null)
   const before = useRef(new Map<string, Position>())

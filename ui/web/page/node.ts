@@ -10,7 +10,10 @@ interface NodeProps {
   /** The Services that the node announces by layer 2. */
   readonly own: readonly ServiceViewModel[]
   readonly sessions: readonly BgpSessionViewModel[]
-  /** The node's position in the selected Service's fail-over order, starting at 0. It is -1 if the node is not in that order. */
+  /**
+   * The node's position among the nodes that can announce the selected Service, in fail-over order. It starts at 0, and is -1 if
+   * the node cannot announce that Service.
+   */
   readonly rank: number
 }
 

@@ -41,7 +41,9 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
 /** Ranges are initially collapsed if the cluster has more assigned addresses than this. */
 const maxOpenAddresses = 24
 const maxCells = 256
-/** The size up to which a range shows all its addresses. A larger range shows only the assigned ones. */
+/**
+ * An address range of at most this size is shown with all its addresses. For a larger range, only assigned addresses are shown.
+ */
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */

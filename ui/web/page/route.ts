@@ -8,7 +8,7 @@ export interface DashboardLocation {
   readonly search?: string
 }
 
-/** Returns the URL fragment of a route. */
+/** Returns the URL fragment for a dashboard location, such as `#/services/default/web`. */
 export function toHref({ view, service, search }: DashboardLocation): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }

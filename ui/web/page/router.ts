@@ -11,7 +11,7 @@ interface RouterProps {
   readonly focus: ClusterMapSelection
 }
 
-/** A router with the addresses that nodes announce to it. */
+/** Shows a BGP router and the Service addresses that nodes announce to it. */
 export function RouterCard({ router: { name, address, asn }, sessions, services, focus }: RouterProps) {
   const own = sessions.filter(({ router }) => router === name)
   const up = own.filter((session) => session.up).length

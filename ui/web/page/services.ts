@@ -19,7 +19,7 @@ export function ServicesView({ model: { services }, selected, search = "" }: Ser
     .filter((service) => matches(service, search.trim().toLowerCase()))
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
   const find = (text: string) => {
-    // Avoid a browser history entry for each letter.
+    // Replace the URL, so that typing in the search box does not add a browser history entry for each letter.
     history.replaceState(null, "", toHref({ view: "services", search: text }))
     dispatchEvent(new HashChangeEvent("hashchange"))
   }

@@ -19,7 +19,7 @@ const spans = [
   { name: "7 d", ms: 604_800_000 },
 ] as const
 
-/** Shows past events, and the map at the selected time. */
+/** Shows the timeline of past events, and the cluster map as it was at the selected time. */
 export function TimelineView({ model, selected }: TimelineProps) {
   const [subject, setSubject] = useState("")
   const [spanMs, setSpanMs] = useState<number>(spans[0].ms)

@@ -13,13 +13,13 @@ interface Options {
 /** The state of an API request. Both fields are absent while the request is pending. */
 interface RequestState<T> {
   readonly answer?: T
-  /** The error message. */
+  /** The error message, if the request failed. */
   readonly failure?: string
 }
 
 const nothing = {}
 
-/** Fetches an API path. An undefined path sends no request. */
+/** A hook that fetches `path` from the dashboard's API. If `path` is undefined, no request is sent. */
 export function useApiRequest<T>(path: string | undefined, options: Options = {}): RequestState<T> {
   const { everyMs, state, isSteady = false } = options
   const [known, setKnown] = useState<RequestState<T> & { readonly path?: string }>(nothing)
