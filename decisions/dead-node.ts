@@ -1,7 +1,7 @@
 import type { SilentNodesResult } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
-/** The input of `decideDeadNode`. */
+/** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
@@ -12,7 +12,7 @@ export interface DeadNodeEvidence {
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
-  /** The result of this controller's own probe. It guards against stale reports after a network partition. */
+  /** Whether the node answers the controller's own probe. The speakers' reports alone may be stale after a network partition. */
   readonly answersController: "yes" | "no" | "not-known-yet"
   /** True if the node's kubelet has renewed its Lease since the node was first reported as unresponsive. */
   readonly isLeaseRenewed: boolean
@@ -36,7 +36,7 @@ export interface DeadNodeLimits {
   readonly atOnce: number
 }
 
-/** A rule that contributed to the verdict on a node. */
+/** One reason why the controller does or does not declare a node dead. */
 export type DeadNodeReason =
   | { readonly rule: "silent"; readonly to: readonly string[]; readonly forMs: number }
   | { readonly rule: "answers"; readonly to: string }
@@ -56,7 +56,10 @@ export type DeadNodeReason =
 /** Whether a node is dead, with the reasons. The last reason is the deciding one. */
 export type DeadNodeVerdict = Verdict<"dead" | "not-dead", DeadNodeReason>
 
-/** Time for delayed reports to arrive after an outage of the API server. */
+/**
+ * How long the controller waits after reconnecting to the API server before it declares a node dead. This gives the speakers'
+ * delayed reports time to arrive.
+ */
 const minConnectedMs = 10_000
 
 /**

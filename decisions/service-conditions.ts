@@ -8,15 +8,15 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * Reasons that describe the problem more precisely than `reasons`. They cannot set the condition by themselves, but replace its
-   * reason and message once it is set.
+   * More specific reasons for the same problem. A speaker's report with such a reason does not set the condition. If the
+   * condition is already set, the report replaces its reason and message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The status that the condition gets while a speaker reports a finding with one of `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition
-  /** The reason of the Event that the controller records. Absent if the speakers record their own. */
+  /** The `reason` of the Kubernetes Event that the controller emits for this condition. Absent if the speakers emit the Event. */
   readonly event?: string
 }
 
@@ -55,22 +55,22 @@ export interface SpeakerFinding extends Pick<DetectedServiceProblem, "reason" | 
   readonly isFresh: boolean
 }
 
-/** Computes a Service condition from the speakers' findings. Returns undefined if the `present` condition needs no update. */
+/** Computes a Service condition from the speakers' findings. Returns undefined if `currentCondition` needs no update. */
 export function decideServiceCondition(
   { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
-  present: ServiceCondition | undefined,
-  all: readonly SpeakerFinding[],
+  currentCondition: ServiceCondition | undefined,
+  findings: readonly SpeakerFinding[],
 ): ServiceCondition | undefined {
-  const isCurrent = present?.status === status
-  const byReason = Map.groupBy(all, ({ reason }) => reason)
-  const confirmed = all.filter(
+  const isCurrent = currentCondition?.status === status
+  const byReason = Map.groupBy(findings, ({ reason }) => reason)
+  const confirmed = findings.filter(
     ({ reason, nodes = 1 }) => reasons.includes(reason) && (byReason.get(reason)?.length ?? 0) >= nodes,
   )
-  const explaining = all.filter(({ reason }) => detailedReasons.includes(reason))
+  const explaining = findings.filter(({ reason }) => detailedReasons.includes(reason))
   const claims = confirmed.length > 0 && explaining.length > 0 ? explaining : confirmed
   if (claims.length === 0) return isCurrent ? resolved : undefined
   // Speakers may describe the same problem differently. To avoid needless updates, keep the message while any speaker reports it.
-  if (isCurrent && claims.some(({ message }) => message === present.message)) return undefined
+  if (isCurrent && claims.some(({ message }) => message === currentCondition.message)) return undefined
   const claim = claims.find(({ isFresh }) => isFresh)
   return claim && { status, reason: claim.reason, message: claim.message }
 }

@@ -7,7 +7,7 @@ const supported = new Set(
   ["metallb.io", deprecatedAnnotationPrefix].flatMap((prefix) => names.map((name) => `${prefix}/${name}`)),
 )
 
-/** Warns of annotations that are meant for the load balancer and have no effect, and of annotations that were set as labels. */
+/** Returns warnings for a Service's misspelled MetalLB annotations, and for annotations that were mistakenly set as labels. */
 export function findAnnotationWarnings({ annotations, labels }: ServiceFacts): readonly string[] {
   const misspelt = Object.keys(annotations).filter(
     (key) =>

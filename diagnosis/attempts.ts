@@ -12,9 +12,9 @@ export function isDiagnosisConclusive(attempts: readonly Diagnosis[]): boolean {
 }
 
 /**
- * Combines two successive diagnoses of one Service. The later one is used, unless the check that failed earlier now has an
- * unknown result: hosts rate-limit ICMP errors, so a missing error does not prove recovery. An earlier failure that has ended
- * becomes a warning.
+ * Combines two successive diagnoses of one Service. Normally the later one is returned, with a warning if an earlier failure has
+ * ended. The earlier failure stands if the repeated check has the result `unknown`. Hosts rate-limit ICMP errors, so a missing
+ * error does not prove recovery.
  */
 export function combineDiagnosisAttempts(earlier: Diagnosis, later: Diagnosis): Diagnosis {
   const failure = earlier.checks.find(({ result }) => result === "failed")

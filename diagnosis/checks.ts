@@ -2,7 +2,7 @@ import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.t
 import type { DiagnosisInput } from "./input.ts"
 import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
 
-/** Returns a node's answer to one probe, or the reason why there is none. */
+/** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
 function getProbeResult<Name extends ProbeName>(
   { network }: DiagnosisInput,
   node: string,
@@ -16,7 +16,7 @@ function getProbeResult<Name extends ProbeName>(
   return observed?.answers[probeName] ?? toFailure("no result was received")
 }
 
-/** Returns what a node observed, or undefined if it could not run the probe. */
+/** Returns the data that a diagnostic probe collected on a node, or undefined if the probe could not run. */
 export function getProbeObservation<Name extends ProbeName>(
   input: DiagnosisInput,
   node: string,
@@ -54,7 +54,7 @@ export const buildFailedCheck = (subject: CheckSubject, finding: DiagnosisFindin
   finding,
 })
 
-/** Builds a check that no probe from inside the cluster can decide. `description` is a noun phrase for the summary line. */
+/** Builds the result for something that cannot be tested from inside the cluster. `description` names it, as in "UDP port 53". */
 export const buildUntestableCheck = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
   ...buildUnknownCheck(subject, message),
   untestable: description,

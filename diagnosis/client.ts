@@ -19,7 +19,10 @@ export const listRecentClients = (input: DiagnosisInput): readonly ObservedClien
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
 
-/** Returns the client that the user named, or else the last IPv4 host that resolved the address and is not a router. */
+/**
+ * Returns the client address that the user passed with `--from`. The default is the host that most recently sent an ARP request
+ * for the Service, not counting routers.
+ */
 export function selectClientToDiagnose(input: DiagnosisInput): DiagnosedClient | undefined {
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving = getProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []

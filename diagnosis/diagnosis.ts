@@ -1,22 +1,22 @@
 import type { ServiceKey } from "../config/facts.ts"
 import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
 
-/** The verdict on one Service. This is the JSON output of `troupe diagnose`. */
+/** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */
 export interface Diagnosis {
   readonly service: ServiceKey
   readonly state: CheckSummary["state"] | "unmanaged"
-  /** The summary line. */
+  /** The one-line summary of the diagnosis. */
   readonly line: string
   /** The identifier of the cause. Like `reason` and `certainty`, it is set if the state is `broken`. */
   readonly cause?: DiagnosisCause
-  /** The cause as one clause. Services with the same reason are reported together. */
+  /** The cause of the failure, as a short phrase. Services with the same `reason` are reported together. */
   readonly reason?: string
   /** How certain the cause is. `probable` means that another cause would give the same observations. */
   readonly certainty?: "certain" | "probable"
-  /** The checks, summarized along the path of a client's packet. */
+  /** The check results, grouped into steps in the order in which a client's packet depends on them. */
   readonly steps: readonly DiagnosisStep[]
   readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: DiagnosisStepName })[]
-  /** Further evidence, as sentences. */
+  /** Further observations that support the diagnosis, as complete sentences. */
   readonly evidence: readonly string[]
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
   readonly candidates: readonly DiagnosisAdvice[]
@@ -29,13 +29,13 @@ export interface Diagnosis {
   readonly skippedReason?: string
 }
 
-/** A sentence without its final period, a command to copy, or both. */
+/** Advice in a diagnosis: a sentence without its final period, a command that the user can run, or both. */
 export interface DiagnosisAdvice {
   readonly text?: string
   readonly run?: string
 }
 
-/** The combined result of all checks of one step. */
+/** The combined result of the checks in one step of a diagnosis, such as `address` or `endpoints`. */
 export interface DiagnosisStep {
   readonly step: DiagnosisStepName
   readonly result: CheckResult
@@ -47,10 +47,10 @@ export interface DiagnosisStep {
  * node can be found by ARP, NDP or a router's route.
  */
 export const diagnosisStepNames = ["address", "announced", "found", "ingress", "endpoints", "return-path"] as const
-/** One of `diagnosisStepNames`. */
+/** The name of one step of a diagnosis, such as `address` or `endpoints`. */
 export type DiagnosisStepName = (typeof diagnosisStepNames)[number]
 
-/** The address, port and node that a check applies to. If a field is absent, the check applies to all of its values. */
+/** The address, port and node that a diagnostic check tested. An absent field means all addresses, ports or nodes. */
 export interface CheckSubject {
   readonly address?: string
   readonly protocol?: string
@@ -78,13 +78,13 @@ export interface DiagnosisFinding
   readonly measured: string
 }
 
-/** The part of a finding that explains the cause. The check that uses it adds the effect and the observation. */
+/** The cause of a failed diagnostic check: a `DiagnosisFinding` without the effect on clients and without what was measured. */
 export type CauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
-/** A stable identifier for scripts and alerts. `docs/diagnose.md` lists all of them. */
+/** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]
 
-/** All cause identifiers, grouped by step. */
+/** The identifiers of all failure causes that `troupe diagnose` can report, grouped by diagnosis step. */
 export const diagnosisCauses = [
   // Causes of a missing or unusable address (diagnosis step `address`).
   "no-pools",

@@ -50,7 +50,7 @@ export interface DiagnosisInput {
   readonly client?: Ip
 }
 
-/** The controller's decision for a Service, or the reason why it makes none. */
+/** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
 export type AllocationState =
   /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
@@ -64,11 +64,11 @@ export interface ServiceAnnouncers {
   readonly layer2?: { readonly node: string; readonly interfaces: "all" | readonly string[] }
   /** The advertised routes, sorted by node. */
   readonly bgp: readonly { readonly node: string; readonly prefix: string; readonly peers: readonly string[] }[]
-  /** The decision of each node that has a speaker and a configuration. */
+  /** By node name, whether and why the node announces the Service. Nodes without a speaker or a configuration are omitted. */
   readonly verdicts: ReadonlyMap<string, AnnouncementVerdict>
 }
 
-/** A BGP session. Fields that a BGPSessionState object lacks are optional. */
+/** One BGP session of a node. Some fields are optional, because they are unknown if the source is a BGPSessionState object. */
 export type NodeBgpSession = { readonly node: string; readonly families?: readonly IpFamily[] } & Pick<
   ObservedBgpSession,
   "peer" | "address" | "state"

@@ -1,7 +1,10 @@
 import type { CauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
-/** Finds a missing resource in another namespace. Without a `name`, any resource of these kinds is a probable match. */
+/**
+ * Looks for a resource that is ignored because it was created in the wrong namespace. If `name` is omitted, any resource of the
+ * given `kinds` is reported as the probable cause.
+ */
 export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],

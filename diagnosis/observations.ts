@@ -7,12 +7,12 @@
 /** The results of one request to one speaker. */
 export interface NodeProbeResults {
   readonly service: string
-  /** The node that ran the probes. */
+  /** The name of the node that ran the diagnostic probes. */
   readonly node: string
   /** The start time, in Unix milliseconds. */
   readonly atMs: number
   readonly durationMs: number
-  /** One result for each requested probe. */
+  /** The result of each requested probe, by probe name. */
   readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ObservationByProbe[Name]> }
 }
 
@@ -36,7 +36,7 @@ export interface ServicePort {
 /** The name of a probe that a speaker can run. */
 export type ProbeName = keyof ObservationByProbe
 
-/** The observation of a probe, or the error that prevented it. */
+/** The data that a diagnostic probe collected, or the error that prevented it from running. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
 
 /** The reason why a probe has no result. */
@@ -53,7 +53,7 @@ export interface ProbeError {
  */
 export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
-/** The observation of each probe, by its name. */
+/** Maps the name of each diagnostic probe to the type of the data that it collects. */
 export interface ObservationByProbe {
   /** The settings of the interfaces that may carry the Service's traffic. */
   readonly interfaces: InterfacesObservation
@@ -189,7 +189,7 @@ export interface ConnectionAttempt {
   readonly outcome:
     | "accepted"
     | "refused"
-    /** Nothing came back in time. */
+    /** No response arrived before the timeout. */
     | "silent"
     /** An ICMP error was received. */
     | "unreachable"
@@ -298,10 +298,10 @@ export interface BgpConnectionAttempts {
   /** The result of connecting from the node's address to the peer's BGP port, without TCP MD5 or TCP-AO. */
   readonly unsigned: ProbeResult<ConnectionAttempt>
   /**
-   * The result of connecting to the BGP port from an address that the peer has no neighbor for: a second address of this node, or
-   * its link-local address.
+   * The result of connecting to the peer's BGP port from a source address that is not configured as a BGP neighbor on the peer.
+   * The source is a second address of this node, or its link-local address.
    */
   readonly fromOtherAddress: ProbeResult<ConnectionAttempt & { readonly from: string }>
-  /** The attempt to a closed port, which shows whether the peer is reachable at all. */
+  /** The result of connecting to a closed port of the peer. It shows whether the peer is reachable at all. */
   readonly toClosedPort: ProbeResult<ConnectionAttempt & { readonly port: number }>
 }

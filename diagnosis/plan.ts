@@ -3,21 +3,24 @@ import type { ProbeName } from "./observations.ts"
 import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
-/** The probes that a complete diagnosis of one Service needs. The command runs them, and the checks expect their results. */
+/** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
 export interface ProbePlan {
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
   /** The nodes that send ARP and NDP requests. */
   readonly resolvers: readonly string[]
-  /** The nodes that announce over a BGP session that is not known to be down, each with the node that probes it. */
+  /**
+   * The nodes that announce the Service by BGP, except those whose sessions are known to be down. `prober` is the node that sends
+   * test packets to `node`.
+   */
   readonly nextHops: readonly { readonly node: string; readonly prober: string | undefined }[]
-  /** All nodes that receive client traffic. */
+  /** All nodes that announce the Service, and therefore receive its client traffic. */
   readonly announcers: readonly string[]
   /** By node name, the probes that the node's speaker runs. */
   readonly probeNames: ReadonlyMap<string, readonly ProbeName[]>
 }
 
-/** Number of nodes that send ARP and NDP requests. One is not enough, because a node does not answer its own. */
+/** The number of nodes that send ARP and NDP probes. One is not enough, because the announcing node cannot probe itself. */
 const resolverCount = 2
 const maxEndpointNodes = 3
 

@@ -4,7 +4,7 @@ import type { DiagnosisInput } from "./input.ts"
 import type { ObservedInterface } from "./observations.ts"
 import { getProbeObservation } from "./checks.ts"
 
-/** Returns the first of the CIDR texts that contains the address. */
+/** Returns the first subnet in `cidrs` that contains the address. */
 export function findSubnet(address: string, cidrs: readonly string[]): Prefix | undefined {
   const ip = parseIp(address)
   return ip && cidrs.flatMap((text) => parsePrefix(text) ?? []).find((prefix) => prefixContains(prefix, ip))

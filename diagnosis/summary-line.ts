@@ -6,7 +6,7 @@ export interface FailureSummary {
   readonly reason: string
 }
 
-/** Describes lost ARP or NDP replies. `isCertain` means that the announcing node has confirmed sending them. */
+/** Describes ARP or NDP replies that get lost. `isCertain` is true if the announcing node has confirmed that it sent them. */
 export const summarizeLostNeighborReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,

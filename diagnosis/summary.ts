@@ -6,7 +6,7 @@ export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
 /** The result of one diagnostic check, such as that of a Service port on a node or of a BGP session. */
 export interface CheckOutcome {
   readonly result: CheckResult
-  /** What was observed, or why nothing could be. One statement, without a final period. */
+  /** What the check observed, or why it could not run. The text is one statement without a final period. */
   readonly message: string
   /**
    * Names what cannot be tested from inside the cluster, such as "UDP port 53". It is set only if `result` is `unknown`. Such a
@@ -22,17 +22,17 @@ export interface CheckSummary {
   readonly exitCode: number
   /** Messages of the failed checks. */
   readonly failed: readonly string[]
-  /** Messages of the checks that could have been completed, and were not. */
+  /** The messages of the checks that did not complete. Checks that are impossible from inside the cluster are not included. */
   readonly unknown: readonly string[]
-  /** What cannot be tested from inside the cluster. */
+  /** Descriptions of the things that cannot be tested from inside the cluster, such as "UDP port 53". */
   readonly untestable: readonly string[]
 }
 
 const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCode.unknown }
 
 /**
- * Computes the verdict for `diagnose`, `status`, `top` and the web page. One failed check gives `broken`. The state `works`
- * requires that every applicable check passed, and that there is at least one.
+ * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show. The
+ * state is `broken` if any check failed. It is `works` if at least one check applies and all applicable checks passed.
  */
 export function summarizeChecks(checks: readonly CheckOutcome[]): CheckSummary {
   const listMessages = (outcomes: readonly CheckOutcome[]) => [...new Set(outcomes.map(({ message }) => message))]

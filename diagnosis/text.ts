@@ -2,8 +2,8 @@ import type { DiagnosisInput } from "./input.ts"
 import type { ServicePool } from "../decisions/announcement/service-pool.ts"
 
 /** Joins names as `a, b and c`. A long list ends with "and N more". */
-export function formatList(names: readonly string[], max = 4): string {
-  const shown = names.length > max + 1 ? [...names.slice(0, max), `${names.length - max} more`] : names
+export function formatList(names: readonly string[], maxNames = 4): string {
+  const shown = names.length > maxNames + 1 ? [...names.slice(0, maxNames), `${names.length - maxNames} more`] : names
   if (shown.length < 2) return shown.join("")
   return `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`
 }
@@ -13,8 +13,8 @@ export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service"
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
 /**
- * Returns true if `protocol` applies to this address. The result is false only for a Service with addresses from two pools, if
- * the pool of this address is advertised only with the other protocol.
+ * Returns false if the Service has addresses from two pools, and the pool of `address` does not use `protocol` but only the other
+ * one (BGP or layer 2). Returns true in all other cases.
  */
 export function isAddressAnnouncedBy(
   { pool }: { readonly pool?: ServicePool },
@@ -45,19 +45,19 @@ export const formatPorts = (ports: DiagnosisInput["service"]["ports"]): string =
     )
     .join(" and ")
 
-/** Turns a statement into a sentence. Names, which may be case-sensitive, keep their first letter. */
+/** Adds a final period, and capitalizes the first word if it is a common one such as "the". Object names are left unchanged. */
 export const toSentence = (text: string): string =>
   text
     .replace(/^(the|an?|another|no|gossip|pool|cannot) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/(?<![.?])$/, ".")
 
-/** Describes the effect of unreachable addresses. */
+/** Returns the phrase "does not answer at ADDRESSES", which follows the Service's name in a diagnosis. */
 export const describeUnreachableAddresses = (addresses: readonly string[]): string =>
   `does not answer at ${formatList(addresses)}`
 
 /** Returns the sysctl key of an interface setting. A dot in the interface name becomes a slash. */
-export const formatSysctlName = (interfaceName: string, name: string): string =>
-  `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${name}`
+export const formatSysctlName = (interfaceName: string, setting: string): string =>
+  `net.ipv4.conf.${interfaceName.replaceAll(".", "/")}.${setting}`
 
 /** Removes duplicates and keeps the order. */
-export const deduplicate = <T>(all: readonly T[]): readonly T[] => [...new Set(all)]
+export const deduplicate = <T>(items: readonly T[]): readonly T[] => [...new Set(items)]

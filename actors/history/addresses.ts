@@ -3,7 +3,7 @@ import type { HistoryEntry } from "./entry.ts"
 import type { AllocationDecidedMessage } from "./messages.ts"
 import { describeRetentionAndConflicts } from "../../decisions/allocation/reasons.ts"
 
-/** Returns the entry for an allocation decision, or undefined if the Service neither had nor needs an address. */
+/** Builds the history entry for an address allocation. Returns undefined if the Service neither had nor needs an address. */
 export function buildAllocationHistoryEntry({
   atMs,
   service,

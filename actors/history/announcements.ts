@@ -45,7 +45,7 @@ export function buildAnnouncementHistoryEntry(
   return omitUndefined({ ...common, type: "announcement-ended", ips: before ?? [], to })
 }
 
-/** Describes a verdict's reasons for one protocol in one line. */
+/** Returns one line that explains why a node does or does not announce a Service with `protocol`. */
 export function describeAnnouncementReasons(
   { decision, reasons: serviceReasons }: AnnouncementVerdict,
   protocol: AnnouncementProtocol,

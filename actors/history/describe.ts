@@ -7,7 +7,9 @@ export const formatHistoryEntrySource = ({
   by,
 }: Pick<HistoryEntryWithSource, "component" | "by">): string => (component === "controller" ? "controller" : by)
 
-/** Describes an entry as a sentence whose omitted subject is the recording node or controller. */
+/**
+ * Describes a history entry as text. The text omits the node or controller that recorded the entry, so it can follow that name.
+ */
 export function describeHistoryEntry(entry: HistoryEntry): string {
   // Remove the leading "<addresses> from " of an allocation's reason, because `describeAction` already names the addresses.
   const reason = entry.reasons?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""

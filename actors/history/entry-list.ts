@@ -9,7 +9,7 @@ import {
 } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
-/** Memory budget per entry, in characters. */
+/** The memory budget for one history entry, in characters. */
 export const historyEntryBudgetChars = 400
 
 /**

@@ -5,7 +5,7 @@ import type { AnnouncementProtocol } from "../../decisions/announcement/transiti
 export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
-  /** The reason for the event, as text. */
+  /** A text that explains why the recorded event happened. */
   readonly reasons?: string
 } & (
   | AddressEntry

@@ -32,8 +32,8 @@ export interface RecordedDecisionInput {
 }
 
 /**
- * Creates the history line that marks where replay can start. Earlier decisions cannot be replayed, because some of their
- * recorded inputs were dropped from the buffer.
+ * Creates the history line that marks the first point from which decisions can be replayed. The recorded inputs of earlier
+ * decisions are incomplete, because the buffer has dropped some of them.
  */
 export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
   atMs,

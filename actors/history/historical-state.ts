@@ -46,7 +46,8 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If another node was elected (`to`), this node keeps answering ARP and NDP until the later `handed-over` entry.
+        // If another node was elected (`entry.to`), the old node still answers ARP and NDP. A later `handed-over` entry ends
+        // that.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

@@ -20,7 +20,7 @@ import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
 import { buildLayer2HistoryEntry } from "./layer2.ts"
 
-/** The size of the history, and where it is stored. */
+/** The size and storage location of a daemon's event history. */
 export interface HistoryConfig {
   readonly maxEntries: number
   /** The files in which the history is stored. If absent, it is kept in memory only. */
@@ -29,7 +29,7 @@ export interface HistoryConfig {
 
 /** Persistent storage for the history. Writes never block; lines that cannot be written are counted in `lost`. */
 export interface HistoryFiles {
-  /** Returns the stored lines, and the length of the current file. */
+  /** Returns the lines stored in the history files, and the length of the current file. */
   read(): Promise<{ readonly lines: readonly string[]; readonly characters: number }>
   append(lines: readonly string[]): void
   /** Starts a new history file with these lines. The current file is kept as a backup, and any older file is discarded. */

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Layer2Event } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
-/** Returns the entry for a layer 2 event, or undefined if the event is not recorded. */
+/** Converts an event of the layer 2 thread to a history entry. Returns undefined for events that the history does not record. */
 export function buildLayer2HistoryEntry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {

@@ -16,8 +16,8 @@ export interface FetchedHistory {
  * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
  * takeover before the hand-over that it caused.
  */
-export function mergeHistories(all: readonly FetchedHistory[]): readonly HistoryEntryWithSource[] {
-  const entries = all.flatMap(({ history, ...timing }) => {
+export function mergeHistories(histories: readonly FetchedHistory[]): readonly HistoryEntryWithSource[] {
+  const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
     return history.entries.map(

@@ -20,7 +20,7 @@ import type { AllocationHints } from "../../decisions/allocation/reservations.ts
  */
 export type HistoryCommand =
   | AllocationDecidedMessage
-  /** A Service released its addresses because it was deleted or changed its class. */
+  /** A Service released its addresses because it was deleted or its `loadBalancerClass` changed. */
   | {
       readonly kind: "service-deleted"
       readonly atMs: number
@@ -35,7 +35,7 @@ export type HistoryCommand =
   | { readonly kind: "configuration-checked"; readonly atMs: number; readonly condition: ConfigurationCondition }
   | { readonly kind: "entry"; readonly entry: HistoryEntry }
   | ReadHistoryRequest
-  /** Records the shutdown. The reply is sent when the file is complete. */
+  /** Records that the daemon is shutting down. The reply is sent once the history file has been written. */
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
 
@@ -48,7 +48,7 @@ export interface AllocationDecidedMessage {
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
-  /** The Service's addresses before the decision. */
+  /** The Service's addresses before this allocation. */
   readonly before: readonly string[]
   readonly decision: Pick<AllocationOutcome, "state" | "ingress" | "condition">
   readonly reasons: readonly AllocationReason[]
@@ -128,12 +128,12 @@ export interface DebugHistoryResponse extends Omit<HistoryPage, "lines"> {
   readonly entries: readonly HistoryEntry[]
 }
 
-/** The values of the history's metrics. */
+/** The current values of the metrics about the daemon's event history. */
 export interface HistoryMetrics {
   readonly entries: number
   readonly characters: number
-  /** Number of entries recorded since the start. */
+  /** The number of history entries recorded since the daemon started. */
   readonly written: number
-  /** Number of entries that could not be written to the file. */
+  /** The number of history entries that could not be written to the history file. */
   readonly lost: number
 }

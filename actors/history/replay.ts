@@ -57,8 +57,8 @@ const isDecision = (entry: HistoryEntry | RecordedDecisionInput): entry is Decis
   entry.type.startsWith("address-") || entry.type.startsWith("announcement-")
 
 /**
- * Repeats the decisions in one process's history, which must be sorted oldest first.
- * @throws {TypeError} if a recorded fact is malformed.
+ * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
+ * @throws {TypeError} if a recorded input is malformed.
  */
 export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecisionInput)[]): ReplayResult {
   const facts = new FactStore()
@@ -160,7 +160,7 @@ class FactStore {
   /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
   getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
-    // A deleted Service can be replayed without other inputs, so report it even if the recorded inputs are incomplete.
+    // Replaying the deletion of a Service needs no other inputs, so return `gone` even if the recording is incomplete.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 

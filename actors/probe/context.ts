@@ -54,7 +54,7 @@ export const toProbeFailure = (reason: ProbeErrorReason, message: string): { rea
   error: { reason, message },
 })
 
-/** Returns the same error for all of these probes. */
+/** Builds a failed result with the same error message for each of the named probes. */
 export const failAllProbes = (probeNames: readonly ProbeName[], message: string): NodeProbeResults["answers"] =>
   Object.fromEntries(probeNames.map((name) => [name, toProbeFailure("failed", message)]))
 
@@ -62,11 +62,11 @@ export const failAllProbes = (probeNames: readonly ProbeName[], message: string)
 export const toProbeFailureFromErrno = ({ code, message }: NetworkError): { readonly error: ProbeError } =>
   toProbeFailure(code === "EPERM" || code === "EACCES" ? "not-permitted" : "failed", message)
 
-/** Waits for the parts of one probe, and concatenates their observations. If a part failed, returns its error. */
+/** Waits for concurrent probes and concatenates their results. If any of them failed, returns the first error instead. */
 export async function combineProbeResults<Item>(
-  running: readonly Promise<ProbeResult<readonly Item[]>>[],
+  pendingResults: readonly Promise<ProbeResult<readonly Item[]>>[],
 ): Promise<ProbeResult<readonly Item[]>> {
-  const parts = await Promise.all(running)
+  const parts = await Promise.all(pendingResults)
   const failure = parts.find((part) => "error" in part)
   return failure ?? toProbeSuccess(parts.flatMap((part) => ("observation" in part ? part.observation : [])))
 }

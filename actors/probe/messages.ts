@@ -3,8 +3,8 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { BgpSessionReport } from "../session/messages.ts"
 
 /**
- * A request to /debug/probe goes to the probe actor. That actor queries the announcer and the `peers` actor, and then
- * has the observer thread run the probes.
+ * A request to /debug/probe goes to the probe actor. That actor gets the Service's announcement and the BGP sessions from other
+ * actors of the speaker, and then runs the probes in a separate thread.
  */
 
 /** A request to run probes for one Service. */

@@ -47,7 +47,7 @@ export const probeThreadActor: Actor<ProbeThreadActorConfig, ObserverState, Prob
     return { exclude: exclude.ok ? exclude.value : undefined, budget: new ProbeRateLimiter(environment.timers) }
   },
   receive(state, message, context) {
-    // Requests run concurrently.
+    // Do not await the probes, so that several probe requests can run concurrently.
     void runProbes(state, message, context).then((answers) =>
       context.send(message.replyTo, { kind: "observations", answers }),
     )

@@ -66,7 +66,7 @@ export const probeActor: Actor<ProbeActorConfig, ProbeState, Message> = {
     const observer =
       state.observer ?? (needsObserver ? context.spawnThread({ id: "observer", entry: config.observer }) : undefined)
     if (needsObserver) context.timers.set("unneeded", idleTimeoutMs, { kind: "unneeded" })
-    // Requests run concurrently.
+    // Do not await the result, so that several probe requests can run concurrently.
     handleRequest({ config, observer }, message, context).catch((error: unknown) => {
       // An unhandled rejection would end the speaker.
       context.log.error("failed to probe a Service", { op: "probe", error: formatThrownError(error) })

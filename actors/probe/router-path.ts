@@ -58,9 +58,9 @@ export async function resolveNextHopMac(
     : toProbeSuccess(mac)
 }
 
-/** Selects a source address: one in the subnet of `near`, or else any that is not link-local. */
-export const selectSourceAddress = (link: ProbeNetworkInterface, family: IpFamily, near: Ip): Ip | undefined =>
-  (getIpFamily(near) === family ? findSourceAddress(link, near) : undefined) ??
+/** Selects a source address: one in the subnet of `target`, or else any that is not link-local. */
+export const selectSourceAddress = (link: ProbeNetworkInterface, family: IpFamily, target: Ip): Ip | undefined =>
+  (getIpFamily(target) === family ? findSourceAddress(link, target) : undefined) ??
   link.addresses
     .filter(({ tentative }) => !tentative)
     .flatMap(({ address }) => parseIp(address) ?? [])

@@ -7,16 +7,16 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 const martians = ["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3"].flatMap((text) => parsePrefix(text) ?? [])
 
 /**
- * Returns an address for which `prefix` is the longest match among `all`, and that is not in `own`. Returns undefined
- * if there is none.
+ * Picks an example address in `prefix`. It avoids `ownAddresses` and the more specific prefixes in `allPrefixes`. Returns
+ * undefined if there is none.
  */
 export function pickAddressInPrefix(
   prefix: Prefix,
-  all: readonly Prefix[],
-  own: ReadonlySet<string> = new Set(),
+  allPrefixes: readonly Prefix[],
+  ownAddresses: ReadonlySet<string> = new Set(),
 ): Ip | undefined {
   const { first, last } = getPrefixBounds(prefix)
-  const holes = [...all, ...martians]
+  const holes = [...allPrefixes, ...martians]
     .filter((other) => other.length > prefix.length && prefixContains(prefix, other.address))
     .map(getPrefixBounds)
   // Skip the network address.
@@ -24,7 +24,7 @@ export function pickAddressInPrefix(
   while (next <= last) {
     const hole = holes.find((range) => range.first <= next && next <= range.last)
     const address = ipFromNumber(next, prefix.family)
-    if (hole === undefined && !own.has(address)) return address
+    if (hole === undefined && !ownAddresses.has(address)) return address
     next = (hole?.last ?? next) + 1n
   }
   return undefined

@@ -27,7 +27,10 @@ export type PoolAllocationRequest = PoolAssignOptions & {
   readonly otherPool?: string
 } & (
     | { readonly kind: "assign"; readonly addresses: readonly Ip[] }
-    /** Assigns the lowest free address of each of `families`, or fails if one is missing. The Service also keeps `keep`. */
+    /**
+     * Assigns the lowest free address of each IP family in `families`. Fails if one of these families has no free address. The
+     * Service also keeps the addresses in `keep`.
+     */
     | { readonly kind: "take"; readonly families: readonly IpFamily[]; readonly keep: readonly Ip[] }
   )
 
@@ -39,7 +42,7 @@ export interface MultiPoolAddressAssignment extends AddressAssignment {
   readonly byPool: ReadonlyMap<string, readonly Ip[]>
 }
 
-/** Runs a request against one pool. */
+/** Handles a request to assign addresses from one pool, and returns the addresses or the reason for the refusal. */
 export function handlePoolAllocationRequest(
   allocator: PoolAllocator,
   request: PoolAllocationRequest,

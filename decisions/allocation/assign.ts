@@ -49,8 +49,8 @@ export function* assignAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // With two pools, first check the second with a dry run. If it refuses, the first pool has assigned nothing that must be
-  // undone.
+  // If the addresses come from two pools, first ask the second pool in a dry run. This avoids having to undo the first pool's
+  // assignment when the second pool refuses.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -67,14 +67,16 @@ export function* assignAddresses(
 }
 
 /**
- * Returns the reserved addresses that an exhausted pool offers as a last resort. The result has one list of addresses, or none.
+ * Returns the reserved addresses that a pool without free addresses could assign as a last resort. They are wrapped in a
+ * one-element list, as `assignReservedAddresses` expects. The list is empty if the pool offers none.
  */
 export const listReservedAddressOffers = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
- * Assigns reserved addresses as a last resort. The Service also keeps the addresses in `keep`. Each offer has one address per IP
- * family, and offers are compared by their least suitable address. Returns undefined if there are no offers.
+ * Assigns reserved addresses (retained for a Service or used elsewhere) when no free address is left. `offers` lists the choices,
+ * each with one address per IP family. The choice whose worst address ranks best is used. The Service also keeps the addresses in
+ * `keep`. Returns undefined if `offers` is empty.
  */
 export function* assignReservedAddresses(
   context: AllocationContext,

@@ -21,7 +21,7 @@ import type { AssignmentMethod, AllocationRefusal, IpFamilyOrDualStack } from ".
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
 type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
-/** The combinations of families that a Service accepts, best first. */
+/** The combinations of IP families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly IpFamily[])[]
 
 const withMethod = (method: AssignmentMethod, result: AddressGrantResult): Choice =>
@@ -148,8 +148,8 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that could offer both IP families only by using reserved addresses. If the Service took one free address
-        // from that pool, `addFamily` would then add a reserved one.
+        // Skip a pool that can provide both IP families only by using a reserved address. If the Service got a single free
+        // address from that pool, `addFamily` would later complete the pair with the reserved address.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -158,7 +158,8 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         const [addresses] = listReservedAddressOffers(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // Prefer addresses that are retained for other Services to giving a PreferDualStack Service fewer IP families.
+        // A PreferDualStack Service should rather take addresses that are retained for other Services than get only one IP
+        // family.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

@@ -7,8 +7,8 @@ type Pools = ReadonlyMap<string, Pool>
 type ServiceIdentity = Pick<ServiceFacts, "namespace" | "labels">
 
 /**
- * Checks the pool's `serviceAllocation`, and returns undefined if it admits the Service. If its namespace selectors
- * match no namespace, any Service can request the pool, as in MetalLB.
+ * Returns the reason why the pool's `serviceAllocation` rejects the Service, or undefined if the Service may use the pool. As in
+ * MetalLB, namespace selectors that match no namespace do not restrict access.
  */
 export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIdentity): AllocationRefusal | undefined {
   if (allocation === undefined) return undefined
@@ -20,11 +20,11 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
   return undefined
 }
 
-/** The pools that can serve a Service that requests none, in the order in which they are tried. */
+/** The pools from which a Service that names no pool can get an address, in the order in which they are tried. */
 export interface CandidatePools {
   /** Pools whose `serviceAllocation` selects the Service, by priority and then by name. */
   readonly pinned: readonly Pool[]
-  /** Pools without a `serviceAllocation`, by name. */
+  /** The pools without a `serviceAllocation`, which any Service may use, sorted by name. */
   readonly open: readonly Pool[]
   readonly skipped: readonly AllocationReason[]
 }
@@ -55,7 +55,10 @@ export const doesPoolSelectService = (
 ): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
-/** Returns true if the pool can serve this Service without being requested. */
+/**
+ * Returns true if the pool may assign addresses automatically to this Service, that is, even if the Service does not name the
+ * pool.
+ */
 export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
   checkPoolAccess(pool, service) === undefined &&

@@ -15,7 +15,7 @@ import {
 } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
 
-/** The type of the Service condition that explains its assignment, or why it has none. */
+/** The type of the Service condition that explains how the Service got its addresses, or why it has none. */
 export const addressAssignedConditionType = `${apiGroup}/AddressAssigned`
 
 const maxMessageLength = 4096

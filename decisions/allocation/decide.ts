@@ -22,7 +22,7 @@ import type { AllocationHints } from "./reservations.ts"
 import { findPool } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** Runs `reconcileAllocation` synchronously against `table`, and updates the table. */
+/** Chooses a Service's addresses synchronously with `reconcileAllocation`, and records the assignment in `table`. */
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
@@ -35,8 +35,8 @@ export function decideAllocation(
 }
 
 /**
- * Decides the addresses of one Service, following the order of MetalLB's `convergeBalancer`. The Service keeps valid
- * addresses and requests missing ones. Does no I/O: the caller handles each yielded request.
+ * Determines which addresses a Service should have, in the same steps as MetalLB's `convergeBalancer`. Valid addresses are kept,
+ * and missing ones are requested. This generator does no I/O: it yields requests to the pools, and the caller answers them.
  */
 export function* reconcileAllocation(
   service: ServiceFacts,
@@ -68,7 +68,7 @@ type Unservable = Extract<
   { kind: "not-a-load-balancer" | "no-pools" | "no-cluster-ips" | "dual-stack-needs-two-cluster-ips" }
 >
 
-/** Returns the reason if no pool could serve the Service, regardless of free addresses. */
+/** Returns the reason why the Service cannot get an address from any pool, such as having no cluster IP, or else undefined. */
 function checkPreconditions(service: ServiceFacts, pools: ReadonlyMap<string, Pool>): Unservable | undefined {
   const { type, clusterIPs, ipFamilyPolicy } = service
   if (type !== "LoadBalancer") return { kind: "not-a-load-balancer", type }
@@ -134,7 +134,8 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
   ["sharing-conflict", "port-in-use", "pool-exhausted", "none-available", "address-conflict"].includes(kind)
 
 /**
- * Returns true if the Service gave up an address or port, or changed its sharing key or selector. Waiting Services may then fit.
+ * Returns true if the Service gave up an address or port, or changed its `allow-shared-ip` value or Pod selector. After such a
+ * change, Services that are waiting for an address may be able to get one.
  */
 export function releasesAddress(before: AddressAssignment | undefined, after: AddressAssignment | undefined): boolean {
   if (before === undefined) return false

@@ -75,7 +75,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
   return settle({ state: "assigned", ingress: current, pool, isWaitingForRelease: false })
 }
 
-/** Requests the Service's current addresses again. Returns the pool's name, or undefined if it cannot keep them. */
+/** Asks the pools to confirm the Service's current addresses. Returns the pool name, or undefined if the request is refused. */
 function* readopt(context: AllocationContext, addresses: readonly Ip[]): AllocationGenerator<string | undefined> {
   const { service, reasons } = context
   const kept = yield* assignAddresses(context, addresses)

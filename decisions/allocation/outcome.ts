@@ -44,10 +44,10 @@ export interface PendingServiceEvent {
   readonly message: string
 }
 
-/** The outcome of an allocation decision with its reasons. */
+/** The result of allocating addresses to a Service, together with the reasons for it. */
 export type AllocationVerdict = Verdict<AllocationOutcome, AllocationReason>
 
-/** The inputs of one allocation decision, and the reasons and Kubernetes Events collected so far. */
+/** The inputs for allocating addresses to one Service, with the explanations and Kubernetes Events collected so far. */
 export interface AllocationContext {
   readonly service: ServiceFacts
   readonly terms: AddressSharingConstraints

@@ -25,8 +25,9 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the watched Service (`facts`) does not reflect the status write yet. Once the write has succeeded, any unknown
- * resource version reflects it. Until then, a new resource version with the old status means that some other field changed.
+ * Returns true if the Service from the watch (`facts`) does not include the controller's status write yet. After the write has
+ * succeeded, every resource version that is not in `basedOn` includes it. Before that, a new resource version may come from an
+ * unrelated change, so the status is compared as well.
  */
 export function isWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
@@ -36,7 +37,7 @@ export function isWritePending(pendingWrite: PendingStatusWrite, facts: ServiceF
   )
 }
 
-/** Returns the Service as it will be after the write. */
+/** Returns the Service as it will be once the controller's pending status write has been applied. */
 export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingStatusWrite, "desired">): ServiceFacts {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
@@ -54,9 +55,9 @@ export const isVersionBeforePendingWrite = (
 ): boolean => pendingWrite?.basedOn.includes(facts.resourceVersion) === true
 
 /**
- * Returns the status to write for an allocation outcome, or undefined if the Service already has it. `facts` is the Service as
- * last watched, and `effective` is the Service with its pending write applied. `isStale` is true if the watch has not shown that
- * write yet.
+ * Returns the status to write to a Service after an allocation, or undefined if no write is needed. `facts` is the Service as the
+ * watch last delivered it. `effective` is that Service with the controller's pending status write applied. `isStale` is true if
+ * the watch has not delivered that write yet.
  */
 export function buildDesiredStatus(
   facts: ServiceFacts,

@@ -87,7 +87,8 @@ export type AllocationReason =
       readonly method: AssignmentMethod
     }
   /**
-   * The Service did not get its previous address back. If `cause` is a string, it is a phrase such as "the address of node n1".
+   * The Service did not get its previous address back. `cause` is either the pool's refusal or a text that says why the address
+   * is unavailable, such as "the address of node n1".
    */
   | { readonly kind: "not-restored"; readonly address: Ip; readonly cause: string | AllocationRefusal }
   | { readonly kind: "address-in-use"; readonly address: Ip; readonly use: string }
@@ -256,7 +257,7 @@ export const describeRetentionAndConflicts = (reasons: readonly AllocationReason
       : []
   })
 
-/** Returns the address that must be probed before the decision can be completed, if any. */
+/** Returns the address that must be probed for conflicts by ARP or NDP before it can be assigned, if there is one. */
 export function findAddressAwaitingProbe(reasons: readonly AllocationReason[]): Ip | undefined {
   for (const reason of reasons)
     if ("refusal" in reason && reason.refusal.kind === "probe-pending") return reason.refusal.address

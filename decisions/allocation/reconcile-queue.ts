@@ -3,8 +3,8 @@ import { getValidRequestedAddresses } from "./request.ts"
 import type { AddressRetentionTable } from "./retention-table.ts"
 
 /**
- * Services that wait to be reconciled. Those that request an address come first, then those that have a retained
- * address, then all others. Within each class the order is first in, first out.
+ * A priority queue of Services to reconcile. Services that request a specific address come first, then Services whose previous
+ * address is retained for them, then all others. Services of equal priority are processed first in, first out.
  */
 export class ServiceReconcileQueue {
   readonly #classes = [new Set<ServiceKey>(), new Set<ServiceKey>(), new Set<ServiceKey>()] as const

@@ -96,8 +96,7 @@ export function getAddressSharingConstraints(service: ServiceFacts): AddressShar
     key: service.key,
     ports: service.ports.map(({ protocol, port }) => `${protocol}/${port}`),
     sharing: readAnnotation(service, "allow-shared-ip"),
-    // With `externalTrafficPolicy: Local`, Services that share an address need the same selector, so that their Pods are the
-    // same.
+    // With `externalTrafficPolicy: Local`, Services can share an address only if they have the same Pod selector.
     backend: service.externalTrafficPolicy === "Local" ? selector.map(([k, v]) => `${k}=${v}`).join(",") : "",
   }
 }

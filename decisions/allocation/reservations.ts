@@ -16,11 +16,11 @@ type Pools = ReadonlyMap<string, Pool>
 export interface AllocationHints {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** Other uses of the Service's previous, requested and current addresses, such as being the IP address of a node. */
+  /** Those of the Service's previous, requested and current addresses that are also used elsewhere, for example by a node. */
   readonly knownUses?: AddressesInUse
   /**
-   * Whether a new address must first be probed by ARP or NDP for conflicts. `required`: yes, if its pool asks for probes.
-   * `timed-out`: no, because no speaker responded in time. Absent if the allocation is only simulated.
+   * Controls the ARP or NDP probe that checks a new address for conflicts. With `required`, the probe must run first if the pool
+   * enables it. With `timed-out`, it is skipped, because no speaker responded in time. Absent in a simulated allocation.
    */
   readonly probing?: "required" | "timed-out"
 }

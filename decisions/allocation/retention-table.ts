@@ -25,7 +25,7 @@ export class AddressRetentionTable {
   readonly retentionMs: number
   /** A counter that is incremented whenever a record of a Service's addresses changes. */
   revision = 0
-  /** Number of records dropped because of the size limit. */
+  /** The number of address retention records that were dropped because of the size limit. */
   evictions = 0
   readonly #records = new Map<ServiceKey, AddressRetentionRecord>()
   readonly #byAddress = new Map<Ip, readonly AddressRetention[]>()

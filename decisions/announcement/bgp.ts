@@ -21,7 +21,7 @@ export type BgpDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
 
-/** A rule that contributed to a BGP decision. */
+/** One reason why a node does or does not advertise a Service by BGP. */
 export type BgpReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
@@ -194,7 +194,7 @@ function findAttributeConflict(
   return undefined
 }
 
-/** Formats the reason for a BGP decision. */
+/** Describes one reason why a node does or does not advertise a Service by BGP. */
 export function describeBgpReason(reason: BgpReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":

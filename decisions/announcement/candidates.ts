@@ -21,7 +21,7 @@ import {
   findSubnetMismatch,
 } from "./policies.ts"
 
-/** The reason why a node is not a candidate in an election. */
+/** The reason why a node cannot be elected to announce a Service by layer 2. */
 export type ElectionExclusionReason =
   | NodeIneligibleReason
   | "not-a-member"
@@ -32,7 +32,7 @@ export type ElectionExclusionReason =
   | "drain-unsupported"
   | SubnetMismatch
 
-/** The inputs of one election. */
+/** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface Layer2ElectionContext {
   /**
    * The addresses to elect a node for. The first one is the input of the election hash. The elected node announces all of them.
@@ -64,7 +64,7 @@ export interface SharedAddressElection {
   readonly local: LocalEndpointCounts
 }
 
-/** Options of a layer 2 election: the other Services that it also covers, and the nodes that it is limited to. */
+/** Options of a layer 2 election: other Services that share the address, and a shortlist of the nodes to consider. */
 export interface ElectionScope {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddressElection | undefined
@@ -101,9 +101,9 @@ export function buildElectionContext(
 /** Returns the advertisements of a pool that select the Service. */
 export const selectL2AdvertisementsForService = (
   service: ServiceFacts,
-  ofPool: readonly L2Advertisement[],
+  poolAdvertisements: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
-  ofPool.filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
+  poolAdvertisements.filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
@@ -119,7 +119,10 @@ export const findSharedIpSelectorConflict = (
     ? advertisements.find(({ serviceSelectors }) => serviceSelectors.length > 0)
     : undefined
 
-/** Returns the nodes that an election considers, sorted by name: all Nodes and members, or those on the shortlist. */
+/**
+ * Returns the sorted names of the nodes that a layer 2 election considers. These are the nodes in `shortlist` if it is set, and
+ * otherwise all Nodes and gossip members.
+ */
 export function listNodesInElection(
   view: ClusterView,
   speakers: ReadonlySet<string> | "off",
@@ -133,7 +136,7 @@ export function listNodesInElection(
   )
 }
 
-/** Returns the reason why a node is not a candidate, or undefined if it is one. */
+/** Returns the reason why a node cannot be elected to announce the Service by layer 2, or undefined if it can be elected. */
 export function findElectionExclusion(
   node: string,
   context: Layer2ElectionContext,
@@ -152,7 +155,8 @@ export function findNodeExclusionAssumingAlive(
   const reason = findNodeExclusion(node, context)
   const { speakers } = context.view
   if (reason !== undefined || typeof speakers === "string" || !hasLostLink(node, context)) return reason
-  // If this link is down on every candidate, exclude none of them. Clients may reach the address through another interface.
+  // Exclude a node with a down link only if another candidate's link is up. If the link is down on all candidates, clients may
+  // still reach the address through another interface.
   const hasAlternative = speakers
     .values()
     .some((other) => findNodeExclusion(other, context) === undefined && !hasLostLink(other, context))
@@ -196,7 +200,7 @@ export function computePreferenceScore(node: string, advertisements: readonly L2
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 
-/** Formats the reason why a node is not a candidate. */
+/** Describes why a node cannot be elected to announce a Service by layer 2. */
 export function describeElectionExclusion(reason: ElectionExclusionReason): string {
   if (typeof reason === "object") return describeSubnetMismatch(reason)
   switch (reason) {

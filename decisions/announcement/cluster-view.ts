@@ -3,7 +3,7 @@ import type { NodeFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ElectionPolicyInputs } from "./policies.ts"
 
-/** The cluster-wide inputs of this node's decisions. Immutable. */
+/** An immutable snapshot of the cluster state from which this speaker decides which Services to announce. */
 export interface ClusterView {
   /** The node on which this speaker runs. */
   readonly nodeName: string

@@ -20,8 +20,8 @@ export function selectRelevantDownLinks(
 }
 
 /**
- * Returns true if a node has lost its link to the network of `ip`: all `interfaces` that its L2Advertisements name are
- * down, or the one in whose subnet the address lies.
+ * Returns true if a node has lost its link to the network of `ip`. That is the case if all `interfaces` that its L2Advertisements
+ * name are down, or if the interface whose subnet contains `ip` is down.
  */
 export function isLinkDownFor(ip: Ip, interfaces: "all" | readonly string[], down: DownLinks): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)

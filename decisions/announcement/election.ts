@@ -2,7 +2,7 @@ import { hash } from "node:crypto"
 import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpointCounts } from "./endpoints.ts"
 
-/** A candidate with its sort key. */
+/** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedCandidate {
   readonly node: string
   /**
@@ -17,7 +17,7 @@ export interface RankedCandidate {
   readonly claim?: number
   /** The node's zero-based position in the list of nodes that the election policy `spread` prefers for the address. */
   readonly place?: number
-  /** Sum of the preference weights of the matching advertisements. */
+  /** The node's preference score: the sum of its preference weights in the L2Advertisements that select it. */
   readonly score: number
   /** SHA-256 of `<node>#<ip>` in lower-case hexadecimal, which sorts in the same order as the bytes. */
   readonly digest: string
@@ -32,7 +32,7 @@ export interface ElectionRankingCriteria {
 }
 
 /**
- * Ranks the nodes that can announce an address. The first one is the leader. Without `precedence`, the order is the same as in
+ * Ranks the nodes that can announce an address. The first one is the leader. Without `extraCriteria`, the order is the same as in
  * MetalLB, so MetalLB's and Troupe's speakers elect the same node. Removing a node other than the leader does not move the
  * address.
  */
@@ -40,14 +40,14 @@ export function rankElectionCandidates(
   nodes: Iterable<string>,
   ip: Ip,
   getScore: (node: string) => number,
-  precedence: ElectionRankingCriteria = {},
+  extraCriteria: ElectionRankingCriteria = {},
 ): readonly RankedCandidate[] {
   return [...new Set(nodes)]
-    .map((node) => toRankedCandidate(node, ip, getScore(node), precedence))
+    .map((node) => toRankedCandidate(node, ip, getScore(node), extraCriteria))
     .sort(compareElectionCandidates)
 }
 
-/** Computes the sort key of one node. */
+/** Computes the values by which a node is ranked in a layer 2 election. */
 export function toRankedCandidate(
   node: string,
   ip: Ip,

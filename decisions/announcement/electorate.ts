@@ -2,7 +2,7 @@ import type { ElectionExclusionReason } from "./candidates.ts"
 import type { Layer2Reason } from "./layer2-reasons.ts"
 import { canAnswerUntilHandOver, type NodeIneligibleReason } from "./node-eligibility.ts"
 
-/** A node, with the reason if it is not a candidate. */
+/** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeEligibility {
   readonly node: string
   readonly reason: ElectionExclusionReason | undefined

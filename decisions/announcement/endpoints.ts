@@ -1,8 +1,8 @@
 import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 
 /**
- * Returns true if an endpoint is ready or serving. `ready` alone is enough because of `publishNotReadyAddresses`. A
- * terminating Pod that passes its probe is serving.
+ * Returns true if an endpoint is ready or serving. With `publishNotReadyAddresses`, an endpoint can be ready without being
+ * serving. A terminating Pod that still passes its readiness probe is serving without being ready.
  */
 export const isEndpointReadyOrServing = (endpoint: EndpointSliceEntry): boolean =>
   endpoint.ready !== false || endpoint.serving === true

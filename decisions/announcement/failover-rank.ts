@@ -17,7 +17,7 @@ import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import { getElectionRankingCriteria } from "./policies.ts"
 import type { AnnouncementDecision } from "./service.ts"
 
-/** This node's place in the election for a Service, counted as if all nodes were alive. */
+/** This node's rank in the layer 2 election for a Service, computed as if all nodes were alive. */
 export interface FailoverRank {
   /** The addresses of the Service. The first address is the input of the election hash. */
   readonly ips: readonly Ip[]
@@ -34,8 +34,8 @@ export interface FailoverRank {
    */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Additional nodes that would rank before this node for a speaker with outdated gossip, which does not know yet that this node
-   * has claimed the address (policy `sticky`) or that those nodes are drained. Absent if there are none.
+   * Nodes that a speaker with outdated gossip would also rank before this node. That speaker may not know yet that those nodes
+   * are drained, or that this node has claimed the address (policy `sticky`). Absent if there are none.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**

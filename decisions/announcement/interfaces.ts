@@ -2,10 +2,10 @@ import type { L2Advertisement } from "../../config/snapshot.ts"
 
 /** Returns the sorted union of the advertisements' interfaces, or "all" if one of them names none. */
 export function mergeAdvertisementInterfaces(
-  covering: readonly Pick<L2Advertisement, "interfaces">[],
+  advertisements: readonly Pick<L2Advertisement, "interfaces">[],
 ): "all" | readonly string[] {
   const names = new Set<string>()
-  for (const { interfaces } of covering) {
+  for (const { interfaces } of advertisements) {
     if (interfaces === "all") return "all"
     for (const name of interfaces) names.add(name)
   }

@@ -3,7 +3,7 @@ import { describeElectionExclusion, type ElectionExclusionReason } from "./candi
 import type { RankedCandidate } from "./election.ts"
 import { describeElectionPolicyReason, type ElectionPolicyReason } from "./policies.ts"
 
-/** A rule that contributed to a layer 2 decision. */
+/** One reason why a node does or does not answer ARP and NDP for a Service. */
 export type Layer2Reason =
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "no-advertisement-selects-service" }
@@ -16,14 +16,17 @@ export type Layer2Reason =
   | { readonly rule: "no-candidates" }
   /** The Service shares an address with the other `services`, so one election covers them all. At most five are listed. */
   | { readonly rule: "shared-address"; readonly services: readonly string[] }
-  /** No candidate has local endpoints for all Services that share the address, and the elected node has none for this Service. */
+  /**
+   * The elected node has no local endpoint for this Service. This happens if Services share an address, and no candidate has
+   * endpoints for all of them.
+   */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
   | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
   | ElectionPolicyReason
 
-/** Formats the reason for a layer 2 decision. */
+/** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
 export function describeLayer2Reason(reason: Layer2Reason): string {
   switch (reason.rule) {
     case "no-endpoints":

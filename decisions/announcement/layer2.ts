@@ -34,7 +34,7 @@ export type Layer2Decision =
   | {
       readonly kind: "announce"
       readonly interfaces: "all" | readonly string[]
-      /** True if this node is elected but has none of the selected interfaces, so it cannot answer. */
+      /** True if this node was elected but cannot answer ARP or NDP, because it has none of the L2Advertisements' interfaces. */
       readonly interfacesMissing: boolean
     }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }

@@ -46,7 +46,7 @@ const isTainted = (facts: NodeFacts | undefined, taint: string): boolean =>
 export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
-/** Returns true if MetalLB's speakers ignore this reason, and still count the node as a candidate. */
+/** Returns true if MetalLB's speakers would still elect a node that Troupe considers ineligible for this reason. */
 export const isReasonIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 

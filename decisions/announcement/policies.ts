@@ -32,7 +32,9 @@ export interface NodeSubnets {
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
-/** Explains how an election policy, such as `sticky` or `spread`, affected one election, or why it did not apply. */
+/**
+ * Explains how an election policy, such as `sticky` or `spread`, affected the choice of the announcing node, or why it did not.
+ */
 export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */

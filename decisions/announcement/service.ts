@@ -11,7 +11,7 @@ import { decideLayer2Announcement, type Layer2Decision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 import { findServicePool } from "./service-pool.ts"
 
-/** The decision for one Service on one node, for both protocols. */
+/** Whether and how one node announces one Service, by BGP and by layer 2. */
 export type AnnouncementDecision =
   | {
       readonly kind: "considered"
@@ -28,7 +28,7 @@ export type AnnouncementDecision =
   /** The Service belongs to another load balancer. */
   | { readonly kind: "ignored" }
 
-/** A rule that contributed to a decision, and applies to both protocols. */
+/** A reason why a Service is or is not announced that applies to both BGP and layer 2. */
 export type CommonAnnouncementReason =
   | { readonly rule: "deleted" }
   | { readonly rule: "other-class"; readonly serviceClass?: string; readonly ownClass?: string }
@@ -38,10 +38,10 @@ export type CommonAnnouncementReason =
   | { readonly rule: "address-not-allowed"; readonly ips: readonly Ip[] }
   | { readonly rule: "pool"; readonly pool: string; readonly ips: readonly Ip[] }
 
-/** A Service's decision with its reasons. */
+/** Whether and how a node announces a Service, together with the reasons. */
 export type AnnouncementVerdict = Verdict<AnnouncementDecision, CommonAnnouncementReason>
 
-/** Decides whether this node announces a Service by BGP and by layer 2. An undefined Service was deleted, and is withdrawn. */
+/** Decides whether this node announces a Service by BGP and by layer 2. `service` is undefined if it was deleted. */
 export function decideServiceAnnouncement(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,

@@ -19,7 +19,7 @@ import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
  * as one among all nodes, so the speaker can ignore changes to lower-ranked nodes.
  */
 export interface ElectionShortlist {
-  /** The sorted names of the nodes that the election must consider. This speaker's own node is among them. */
+  /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
   /**
    * The lowest-ranked candidate on the shortlist, which another node must outrank to be added. Absent if all candidates are

@@ -13,8 +13,8 @@ export interface SpreadPolicyAddress {
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface SpreadPolicyAssignment {
   /**
-   * The preferred nodes of each address, in order: its node when all nodes are up, its current node, and the node to fail over
-   * to.
+   * By address, the nodes that should announce it, in order of preference: the node it gets when all nodes are up, the node it
+   * gets now, and its fail-over node.
    */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
   /** By node, the number of addresses that the policy `spread` currently assigns to it. */
@@ -84,8 +84,8 @@ function layOut(
 }
 
 /**
- * Distributes addresses that have the same eligible nodes, so that the nodes' address counts become even. Pairs of node and
- * address are tried in the order of their election hash, so that a small change in the input moves few addresses.
+ * Spreads a group of addresses evenly over the nodes that can announce all of them. It tries (node, address) pairs in the order
+ * of their election hash, so that a small change in the input moves only a few addresses.
  */
 function placeEvenly(
   entries: readonly SpreadPolicyAddress[],
@@ -108,8 +108,8 @@ function placeEvenly(
 }
 
 /**
- * Computes the most even distribution after `more` addresses are added to nodes that have `loads` addresses. Each node then has
- * at least `full` addresses, and `extra` nodes at that level get one more.
+ * Computes the most even distribution of `more` additional addresses over nodes. `loads` has each node's current address count.
+ * Afterwards every node has at least `full` addresses, and `extra` of the nodes with exactly that many get one more.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)

@@ -16,7 +16,7 @@ interface Layer2Announcement {
   /** The addresses announced by layer 2. Absent if these are all addresses of the Service. */
   readonly ips?: readonly Ip[]
   readonly interfaces: "all" | readonly string[]
-  /** True if this node leads but has none of the selected interfaces, so that it answers nothing. */
+  /** True if this node was elected but cannot answer ARP or NDP, because it has none of the L2Advertisements' interfaces. */
   readonly interfacesMissing: boolean
 }
 
@@ -53,7 +53,7 @@ export type AnnouncementChangeEvent =
     }
 
 interface Transition {
-  /** The new announcement. It is the same object as before if nothing has changed. */
+  /** How this node announces the Service after the change. It is the previous object if nothing has changed. */
   readonly after: ServiceAnnouncement | undefined
   readonly steps: readonly AnnouncementChangeEvent[]
 }

@@ -8,11 +8,11 @@ import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
 import { type ElectionInput, belongsOnElectionShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
 
-/** The differences between two `ClusterView`s that can affect a decision. */
+/** The changes in the cluster state (`ClusterView`) that can affect which node announces a Service. */
 export interface ClusterViewChange {
   /** The names of the nodes whose state changed, not including this speaker's node. */
   readonly nodes: readonly string[]
-  /** The changed nodes that may rank higher in elections than before. */
+  /** The changed nodes that may now rank higher in layer 2 elections, for example because their speaker came back. */
   readonly promoted: readonly string[]
   /** The hashes (`hashAddress`) of the addresses whose preferred nodes changed under the election policy `sticky` or `spread`. */
   readonly addressTags: ReadonlySet<number>
@@ -22,8 +22,9 @@ export interface ClusterViewChange {
 const maxChangedNodes = 64
 
 /**
- * Compares two views. Returns "all" if any Service may be affected, and undefined if none is, as when a Node gets a label
- * that no selector reads. A field of `ClusterView` that this file does not know affects all Services.
+ * Compares two snapshots of the cluster state to find out which Services' announcements must be re-evaluated. Returns "all" if
+ * any Service may be affected, and undefined if none is, for example after a change to a Node label that no selector uses. A
+ * change to a `ClusterView` field without special handling affects all Services.
  */
 export function compareClusterViews(before: ClusterView, after: ClusterView): ClusterViewChange | "all" | undefined {
   if (!isDeepStrictEqual(getClusterWideFacts(before), getClusterWideFacts(after))) return "all"
@@ -36,8 +37,8 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
     const [old, now] = [readBefore(node), readAfter(node)]
     const hasSameFacts = old.facts === now.facts
     if (hasSameFacts && old.isAlive === now.isAlive && old.ineligibleReason === now.ineligibleReason) continue
-    // Decide all Services again if this node or many nodes changed, or if any link is down. Whether a node with a down link is a
-    // candidate depends on all other nodes.
+    // Re-evaluate the announcements of all Services if this node changed, if many nodes changed, or if any link is down. A down
+    // link matters because it excludes a node only as long as some other node's link is up.
     if (isOwn || after.downLinks !== undefined || nodes.push(node) > maxChangedNodes) return "all"
     if (!hasSameFacts || !old.isAlive || old.ineligibleReason !== undefined) promoted.push(node)
   }

@@ -30,7 +30,7 @@ type Probe = PortProbeResult & { readonly from: string }
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
   readonly subject: CheckSubject & { readonly address: string }
-  /** The name of the node or of the BGPPeer. */
+  /** The name of the node or BGPPeer through which client traffic arrives. */
   readonly name: string
   readonly probes: readonly Probe[]
 }
@@ -192,7 +192,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
   return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
 }
 
-/** Finds a cause in how the announcing node is attached to the segment. */
+/** Checks whether a port probe failed because of how the announcing node's interfaces are connected to the layer 2 network. */
 function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,

@@ -6,7 +6,7 @@ import type { ObservedInterface } from "../observations.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
 import { formatList, describeUnreachableAddresses } from "../text.ts"
 
-/** Finds a reason in the announcing node's own interfaces why clients cannot resolve the address. */
+/** Checks the announcing node's network interfaces for a problem that keeps it from answering ARP or NDP for the address. */
 export function findInterfaceProblem(
   input: DiagnosisInput,
   node: string,

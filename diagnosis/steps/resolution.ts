@@ -72,8 +72,8 @@ function checkLayer2(
   const segments = Map.groupBy(resolutions, (attempt) => (hasSubnet ? "" : attempt.interface))
   const checks = [...segments].flatMap(([name, segment]) => {
     const answered = segment.filter(isAnswered)
-    // If any probing node gets replies, ignore those that cannot even resolve the announcing node's own address. The fault is in
-    // their own link.
+    // If at least one node got a reply, ignore failures on nodes that cannot even resolve the announcing node's own IP address.
+    // Those nodes have a problem with their own link.
     const lost = segment.filter(
       (attempt) => !isAnswered(attempt) && (answered.length === 0 || attempt.forNodeAddress?.replies.length),
     )
@@ -145,7 +145,8 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           { text: "If all clients are behind the router, pass a client's address with --from" },
         ],
-        // If the pool has an L2Advertisement, report instead why it does not take effect.
+        // If the pool does have an L2Advertisement, replace the explanation above with the reason why no node announces by layer
+        // 2.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),

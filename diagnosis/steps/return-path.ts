@@ -70,9 +70,14 @@ const findRoute = ({ sources }: IngressInterface, client: string): ReturnRouteFo
   sources.find(({ prefix }) => findSubnet(client, [prefix]) !== undefined)
 
 /** Returns true if a strict reverse path filter on that interface drops packets from `source`. */
-export const isDroppedByRpFilter = (input: DiagnosisInput, node: string, name: string, source: string): boolean =>
+export const isDroppedByRpFilter = (
+  input: DiagnosisInput,
+  node: string,
+  interfaceName: string,
+  source: string,
+): boolean =>
   (getProbeObservation(input, node, "returnPath")?.arriving ?? []).some(
-    (link) => link.interface === name && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
+    (link) => link.interface === interfaceName && link.rpFilter === 1 && findRoute(link, source)?.accepted === false,
   )
 
 function checkClient(
@@ -110,8 +115,8 @@ function checkClient(
 }
 
 /**
- * Checks the return path to clients behind a router, if the user named no client. A source prefix that `rp_filter` would reject
- * is reported only if the kernel has actually dropped packets.
+ * Checks that replies can reach clients behind a router. Used if the user did not pass a client address. Reports that `rp_filter`
+ * rejects a source prefix only if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
   input: DiagnosisInput,

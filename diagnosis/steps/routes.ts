@@ -23,7 +23,7 @@ export interface AddressProbesViaRouter {
 const listRouterProbers = ({ probeNames }: ProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
-/** Groups the router probes by address and by each peer that should have a route to it. */
+/** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
 export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly AddressProbesViaRouter[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>

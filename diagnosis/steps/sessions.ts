@@ -15,14 +15,16 @@ import { listServiceAddresses, pluralize, describeUnreachableAddresses } from ".
 type SessionFinding = BgpSessionDownCause &
   Partial<Pick<DiagnosisFinding, "evidence" | "candidates" | "fix" | "commands">>
 
-/** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `first`. */
-export function explainBgpSessionsDown(input: DiagnosisInput, first: NodeBgpSession): DiagnosisFinding {
+/** Explains why none of the BGP sessions for the Service's routes is established. Examines only the session `firstSession`. */
+export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: NodeBgpSession): DiagnosisFinding {
   const { sessions = [], nowMs, installNamespace, announced } = input
-  const probed = getProbeObservation(input, first.node, "sessions")?.sessions.find(({ peer }) => peer === first.peer)
-  const session = { ...first, ...probed }
+  const probed = getProbeObservation(input, firstSession.node, "sessions")?.sessions.find(
+    ({ peer }) => peer === firstSession.peer,
+  )
+  const session = { ...firstSession, ...probed }
   const { node, peer, lostMs, lastError } = session
   const edit = `kubectl -n ${installNamespace} edit bgppeer ${peer}`
-  const reported = classifyBgpNotification(first) ?? classifyBgpConnectionError(first)
+  const reported = classifyBgpNotification(firstSession) ?? classifyBgpConnectionError(firstSession)
   const finding: SessionFinding = (reported.cause === "bgp-session-down"
     ? explainAttempts(session, edit)
     : undefined) ?? {
@@ -48,12 +50,14 @@ export function explainBgpSessionsDown(input: DiagnosisInput, first: NodeBgpSess
   }
 }
 
-/** Builds the finding from the Service's condition, for a user who may not read the state of BGP sessions. */
-export const explainBgpSessionDownCondition = (input: DiagnosisInput, line: string): DiagnosisFinding => ({
+/**
+ * Explains a BGP outage using only the Service's status condition. Used if the user has no permission to read the BGP sessions.
+ */
+export const explainBgpSessionDownCondition = (input: DiagnosisInput, conditionMessage: string): DiagnosisFinding => ({
   cause: "bgp-session-down",
   certainty: "probable",
   effect: describeUnreachableAddresses(listServiceAddresses(input)),
-  reason: line.slice(line.indexOf(": ") + 2),
+  reason: conditionMessage.slice(conditionMessage.indexOf(": ") + 2),
   measured: "the speakers report that no BGP session is established",
   fix: [{ text: "Show the sessions", run: "troupe status bgp" }],
 })

@@ -16,7 +16,7 @@ export type NeighborResolutionAttempt = NeighborResolutionObservation & { readon
 
 type Loss = Omit<DiagnosisFinding, "measured">
 
-/** Finds out why the announcing node did not answer these attempts. */
+/** Explains why the announcing node did not answer the ARP or NDP requests in `attempts`. */
 export function explainUnansweredRequests(
   input: DiagnosisInput,
   leader: string,
@@ -120,7 +120,7 @@ const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
   run: `tcpdump -eni any ${address.includes(":") ? "icmp6" : `arp host ${address}`}`,
 })
 
-/** Returns the explanation of unanswered ARP or NDP requests for each reason of the Service's `Reachable` condition. */
+/** Returns possible causes of unanswered ARP or NDP requests, keyed by the `reason` of the Service's `Reachable` condition. */
 function describeLosses({ installNamespace }: DiagnosisInput, leader: string, address: string) {
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }

@@ -81,7 +81,7 @@ async function probeLink(
   const first = await collect(address, await resolver.request(address, undefined, true), proxyDelayMs)
   const isInSubnet = findSourceAddress(link, address) !== undefined
   const common = { address, interface: link.name, ownMac: formatMac(link.mac), isInSubnet }
-  // Ignore late replies from the announcing node. They may answer another request that this node sent, and not the probe.
+  // Ignore late replies from the announcing node, because they may answer an unrelated ARP or NDP request from this node.
   const replies = first.replies.filter(({ mac, afterMs }) => afterMs < promptMs || !leader?.macs.includes(mac))
   if (replies.length > 0 || leader === undefined) return { ...common, byBroadcast: first }
 

@@ -40,7 +40,7 @@ function connect(
       resolve({ ...outcome, afterMs: roundMs(clock.monotonicMs() - fromMs) })
       connection.destroy()
     }
-    // In this thread, the environment's timers are more accurate than Node's.
+    // In the probe thread, the timers of the actor environment are more accurate than those of Node.js.
     const cancel = timers.after(attemptTimeoutMs, () => end({ outcome: "silent" }))
     const connection = network.connectTcp(
       { address, port, timeoutMs: 10 * attemptTimeoutMs },

@@ -93,7 +93,8 @@ export const probePortsWithRetry: typeof probePorts = async (link, target, conte
   if (opened.ok) await opened.value.request(source, undefined, true).finally(() => opened.value.close())
   const retried = await probePorts(link, target, context)
   if (!("observation" in retried)) return retried
-  // Use the retry only for ports that were silent. ICMP errors are rate-limited, so the retry may not get them again.
+  // Use the second result only for ports that gave no response the first time. Keep an ICMP error from the first attempt, because
+  // hosts rate-limit these errors and may not send another.
   return toProbeSuccess(
     probed.observation.map((first, i) => (first.outcome === "silent" ? (retried.observation[i] ?? first) : first)),
   )

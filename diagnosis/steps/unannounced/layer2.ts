@@ -7,7 +7,7 @@ import { describeMissingInterface } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
 import { listLayer2Reasons } from "./reasons.ts"
 
-/** Finds an elected node that has none of the named interfaces. */
+/** Explains the failure if the node elected for layer 2 has none of the interfaces that the L2Advertisements name. */
 export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
     listLayer2Reasons(verdict).flatMap((reason) =>

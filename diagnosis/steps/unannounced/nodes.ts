@@ -39,15 +39,15 @@ const causeByExclusion: Readonly<Record<string, NodeCause>> = {
 }
 
 /**
- * Explains why no node is eligible, with the reason of each node as evidence. `advertisements` is the resource that
- * selects the nodes.
+ * Explains why no node can announce the Service, and lists the reason for each node. `advertisements` is the kind of Kubernetes
+ * resource that selects the nodes.
  */
 export function explainIneligibleNodes(
   input: DiagnosisInput,
-  all: ReadonlyMap<string, ElectionExclusionReason>,
+  exclusionByNode: ReadonlyMap<string, ElectionExclusionReason>,
   advertisements: "l2advertisements" | "bgpadvertisements",
 ): Omit<DiagnosisFinding, "effect"> {
-  const excluded = selectRelevantNodes(input, all)
+  const excluded = selectRelevantNodes(input, exclusionByNode)
   const found = new Set([...excluded.values()].map((exclusion) => causeByExclusion[getReasonKind(exclusion)]))
   const [cause = "no-speaker"] = deduplicate(Object.values(causeByExclusion)).filter((candidate) =>
     found.has(candidate),

@@ -2,14 +2,20 @@ import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
 import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 
-/** Returns the reasons of a node's layer 2 decision. The list is empty if the Service was rejected before that. */
+/**
+ * Returns the reasons why a node does or does not announce a Service by layer 2. The list is empty if the Service cannot be
+ * announced at all, for example because it has no address.
+ */
 export const listLayer2Reasons = (verdict: AnnouncementVerdict | undefined): readonly Layer2Reason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
-/** Returns the reasons of a node's BGP decision. The list is empty if the Service was rejected before that. */
+/**
+ * Returns the reasons why a node does or does not announce a Service by BGP. The list is empty if the Service cannot be announced
+ * at all, for example because it has no address.
+ */
 export const listBgpReasons = (verdict: AnnouncementVerdict | undefined): readonly BgpReason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
 
-/** Returns the candidates of the layer 2 election in fail-over order. */
+/** Returns the nodes that can announce the Service by layer 2. The elected node comes first, then the standbys in order. */
 export const listElectionCandidates = (verdict: AnnouncementVerdict | undefined): readonly string[] =>
   listLayer2Reasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
