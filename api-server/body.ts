@@ -108,7 +108,7 @@ function formatJsonError(text: string, error: unknown): string {
   return `invalid character '${text[Number(position)] ?? ""}' at offset ${position}`
 }
 
-/** Limits the nesting depth, which protects all recursive code from a stack overflow. */
+/** Rejects JSON that is nested too deeply, so that the recursive code that processes it later cannot overflow the stack. */
 function checkDepth(value: unknown): unknown {
   let level: unknown[] = [value]
   for (let depth = 0; level.length > 0; depth++) {

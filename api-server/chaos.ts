@@ -28,11 +28,11 @@ export function createFailureInjectionSettings(): FailureInjectionSettings {
 
 /** Returns the failure to inject into a request, or undefined. */
 export function pickRandomFailureToInject(
-  chaos: FailureInjectionSettings,
+  settings: FailureInjectionSettings,
   method: string,
   path: string,
 ): InjectedFailure | undefined {
-  if (chaos.errorRate <= 0 || chaos.errors.length === 0 || !chaos.applies(method, path)) return undefined
-  if (Math.random() >= chaos.errorRate) return undefined
-  return chaos.errors[Math.floor(Math.random() * chaos.errors.length)]
+  if (settings.errorRate <= 0 || settings.errors.length === 0 || !settings.applies(method, path)) return undefined
+  if (Math.random() >= settings.errorRate) return undefined
+  return settings.errors[Math.floor(Math.random() * settings.errors.length)]
 }

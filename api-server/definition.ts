@@ -16,7 +16,8 @@ export interface ServedCrd {
     }
     readonly versions: readonly ServedCrdVersion[]
     /**
-     * The CRD's conversion settings, which are stored but ignored. Conversions are passed to the server as functions.
+     * The CRD's `spec.conversion`. The embedded API server stores it but never calls a conversion webhook. It uses the conversion
+     * functions from its options instead.
      */
     readonly conversion?: unknown
   }

@@ -55,7 +55,7 @@ export class ObjectDeleter {
     return hasFinalizers(object, isNamespace(kind))
   }
 
-  /** Called for every event of the store, after it was written. */
+  /** Continues garbage collection and namespace deletion after an object has changed. Called after every write to the store. */
   observe(event: ObjectChangeEvent): void {
     this.#index(event.key, event.old, event.object, event.type === "DELETED")
     if (event.key.storageKey === "/namespaces" && event.type === "MODIFIED") this.finishNamespace(event.key.name)
@@ -65,13 +65,13 @@ export class ObjectDeleter {
     if (event.key.namespace !== "") this.finishNamespace(event.key.namespace)
   }
 
-  /** Removes a terminating namespace's content, then the namespace, as far as finalizers allow. */
+  /** Deletes the objects in a terminating namespace, and then the namespace itself. Finalizers can delay both steps. */
   finishNamespace(name: string): void {
     const key: ObjectStorageKey = { storageKey: "/namespaces", namespace: "", name }
     if (this.#finishing.has(name) || this.#store.get(key)?.metadata.deletionTimestamp === undefined) return
     this.#finishing.add(name)
     for (const entry of this.#store.listKeysInNamespace(name)) {
-      // Read it again, because an earlier deletion may have cascaded to it.
+      // Read the object again, because deleting an earlier object may have deleted this one too.
       const object = this.#store.get(entry)
       if (object !== undefined && object.metadata.deletionTimestamp === undefined)
         this.#removeOrMark(entry, object, false)

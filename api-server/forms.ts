@@ -19,17 +19,21 @@ export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObjec
 }
 
 /**
- * Converts an object to the storage version, and calls `run` to modify it. For a custom resource, `run` is called before the
- * conversion. For a built-in kind, it is called after the conversion.
+ * Converts an object to the version in which it is stored, and lets `modify` change it. For a custom resource, `modify` runs
+ * before the conversion. For a built-in kind, it runs after the conversion.
  */
-export function toStorageVersion(kind: ServedKind, object: KubeObject, run: (working: KubeObject) => void): KubeObject {
+export function toStorageVersion(
+  kind: ServedKind,
+  object: KubeObject,
+  modify: (working: KubeObject) => void,
+): KubeObject {
   const encode = kind.rules.encode ?? ((same: KubeObject) => same)
   if (kind.isCustom) {
-    run(object)
+    modify(object)
     return encode(object)
   }
   const working = encode(object)
-  run(working)
+  modify(working)
   return working
 }
 
@@ -71,7 +75,7 @@ export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeOb
     object.metadata.generation = (old.metadata.generation ?? 0) + 1
 }
 
-/** Returns true if the objects differ at most in the times of `managedFields`. Such a write is a no-op. */
+/** Returns true if the two objects are equal, apart from the timestamps in `managedFields`. */
 export function isNoOpUpdate(a: KubeObject, b: KubeObject): boolean {
   const withoutTimes = (object: KubeObject): KubeObject => {
     const { managedFields, ...metadata } = object.metadata

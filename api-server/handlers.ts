@@ -204,7 +204,7 @@ export class ApiResourceHandlers {
     const result = listObjects(this.#store, kind, namespace, call.query)
     for (const { metadata } of result.items) {
       const item = { ...target, namespace: metadata.namespace ?? "", name: metadata.name ?? "" }
-      // An earlier deletion may have cascaded to this object.
+      // Skip the object if deleting an earlier object has already deleted this one too.
       if (this.#store.get(toObjectStorageKey(item)) !== undefined)
         this.#resources.delete({ ...item, isDryRun: target.isDryRun || options.isDryRun }, {})
     }

@@ -16,7 +16,7 @@ export class WatchEventHistory {
   readonly #undelivered: ObjectChangeEvent[] = []
   #isDelivering = false
   #events: ObjectChangeEvent[] = []
-  /** The last compacted revision. Events up to and including it are no longer available. */
+  /** The newest revision whose change event has been discarded. Only the events of later revisions are still available. */
   #compacted = 0
 
   constructor(limit: number) {
@@ -29,13 +29,15 @@ export class WatchEventHistory {
 
   append(event: ObjectChangeEvent): void {
     this.#events.push(event)
-    // Trim in blocks, because removing one event at a time would copy the array each time.
+    // Drop old events in batches, because dropping one event at a time would copy the array each time.
     if (this.#events.length >= this.#limit * 2) this.#cut(this.#events.length - this.#limit)
     this.#undelivered.push(event)
     this.#deliver()
   }
 
-  /** Delivers events in order. Events that a listener causes are queued behind the current one. */
+  /**
+   * Delivers queued change events to the listeners in order. If a listener causes another change, that event is delivered later.
+   */
   #deliver(): void {
     if (this.#isDelivering) return
     this.#isDelivering = true

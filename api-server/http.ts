@@ -202,7 +202,7 @@ export class ApiHttpListener {
   }
 }
 
-/** Caches each object's JSON, which all watches share. */
+/** Serializes an object to JSON. The result is cached, so that an object is serialized only once for all watches. */
 const serializeObject = memoize<JsonObject, string>(stringifyLosslessJson)
 
 function parseUrl(text: string): { path: string; parts: readonly string[]; query: URLSearchParams } {

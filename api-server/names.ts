@@ -25,13 +25,17 @@ const forms = {
 } as const
 
 /** Returns the error for an invalid name, or undefined. If `isPrefix` is true, the name may end in `-`. */
-export function validateObjectName(form: KindRules["names"], name: string, isPrefix: boolean): string | undefined {
-  if (form === "path") {
+export function validateObjectName(
+  nameFormat: KindRules["names"],
+  name: string,
+  isPrefix: boolean,
+): string | undefined {
+  if (nameFormat === "path") {
     if (name === "." || name === "..") return `may not be '${name}'`
     const bad = ["/", "%"].filter((letter) => name.includes(letter))
     return bad.length === 0 ? undefined : `may not contain '${bad[0]}'`
   }
-  const { pattern, max, message } = forms[form ?? "subdomain"]
+  const { pattern, max, message } = forms[nameFormat ?? "subdomain"]
   const whole = isPrefix && name.endsWith("-") ? `${name.slice(0, -1)}a` : name
   if (whole.length > max) return `must be no more than ${max} characters`
   return pattern.test(whole) ? undefined : message

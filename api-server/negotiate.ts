@@ -1,6 +1,6 @@
 import { notAcceptableError } from "./status.ts"
 
-/** The negotiated representation and encoding of a response. */
+/** The response format that was chosen from the request's Accept header. */
 export interface ResponseFormat {
   readonly as: "object" | "Table" | "PartialObjectMetadata" | "PartialObjectMetadataList" | "APIGroupDiscoveryList"
   readonly version: string

@@ -1,6 +1,6 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
 
-/** A JSON object from the API. Schemas, not types, check the shape of its content. */
+/** A JSON object from the Kubernetes API. Its content is checked at run time against a schema, not by TypeScript. */
 export type JsonObject = Record<string, unknown>
 
 export interface ManagedFieldsEntry {
@@ -113,7 +113,7 @@ export function formatJsonValue(value: unknown): string {
 /** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */
 export const formatTimestamp = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z")
 
-/** Returns `namespace/name`, the order of objects in a list. */
+/** Returns `namespace/name`, which is also the key by which list responses are sorted. */
 export const formatNamespacedName = ({
   namespace = "",
   name = "",

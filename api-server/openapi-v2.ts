@@ -2,7 +2,8 @@ import type { ServedKind } from "./kinds/kind.ts"
 import { getApiVersionPath, openApiInfo } from "./openapi.ts"
 import type { KindRegistry } from "./registry.ts"
 
-// A minimal OpenAPI v2 document. It only declares `dryRun` for PATCH, which kubectl 1.20 checks before `diff`.
+// This file builds a minimal OpenAPI v2 document. It declares only that PATCH supports `dryRun`, because kubectl 1.20 checks this
+// before it runs `kubectl diff`.
 
 /** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
 export function buildOpenApiV2(
@@ -13,7 +14,8 @@ export function buildOpenApiV2(
     const document = { swagger: "2.0", info: openApiInfo, paths: {}, definitions: {} }
     return { type: "application/json", bytes: Buffer.from(JSON.stringify(document)) }
   }
-  // Protobuf field numbers of Document: 1 swagger, 2 info (1 title, 2 version), 8 paths (2 path, repeated).
+  // In the protobuf Document message, field 1 is the Swagger version, field 2 is the info (title and version), and field 8 has
+  // the paths.
   const info = [encodeField(1, openApiInfo.title), encodeField(2, openApiInfo.version)]
   const paths = registry.kinds
     .filter((kind) => kind.verbs.includes("patch"))
@@ -24,15 +26,19 @@ export function buildOpenApiV2(
   }
 }
 
-/** Encodes a NamedPathItem. Its field numbers are 1 name, 2 value (8 patch: 8 parameters, 13 vendor extension). */
+/**
+ * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. Field 1 is the URL path, and field 2 is the path item.
+ * In the path item, field 8 is the PATCH operation, which has parameters (field 8) and vendor extensions (field 13).
+ */
 function encodePathItem(kind: ServedKind): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
-  // Field numbers: ParametersItem 1, Parameter 2, NonBodyParameter 3, QueryParameterSubSchema (2 in, 4 name).
+  // Declare the query parameter `dryRun`. The protobuf messages are nested as ParametersItem > Parameter > NonBodyParameter >
+  // QueryParameterSubSchema. In the innermost message, field 2 is the parameter's location and field 4 is its name.
   const dryRun = encodeField(8, [
     encodeField(1, [encodeField(2, [encodeField(3, [encodeField(2, "query"), encodeField(4, "dryRun")])])]),
   ])
   const gvk = JSON.stringify({ group: kind.group, version: kind.version, kind: kind.kind })
-  // Field numbers of NamedAny: 1 name, 2 value (2 yaml).
+  // A vendor extension is a protobuf NamedAny. Field 1 is the name. Field 2 is the value, whose own field 2 holds YAML text.
   const extension = encodeField(13, [
     encodeField(1, "x-kubernetes-group-version-kind"),
     encodeField(2, [encodeField(2, gvk)]),

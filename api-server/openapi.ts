@@ -5,8 +5,8 @@ import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import type { KindRegistry } from "./registry.ts"
 
-// The parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the schemas for `kubectl
-// explain`. Merge keys are omitted, because kubectl knows those of the built-in kinds.
+// This file builds only the parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the
+// schemas for `kubectl explain`. Patch merge keys are omitted, because kubectl has them built in.
 
 export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
 
@@ -29,7 +29,10 @@ export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
   }
 }
 
-/** Builds the document for a path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if it is not served. */
+/**
+ * Builds the OpenAPI v3 document for an API path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if the server
+ * does not serve that API version.
+ */
 export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
   const kinds = registry.kinds.filter((kind) => getApiVersionPath(kind) === wanted)
@@ -98,7 +101,7 @@ const openSchema: OpenApiSchema = {
   },
 }
 
-/** Returns the schema without its patch extensions. */
+/** Returns the schema without the `x-kubernetes-patch-*` keys, which control strategic merge patches. */
 function withoutPatchExtensions(schema: OpenApiSchema): JsonObject {
   const {
     properties,

@@ -1,9 +1,11 @@
 import { readFileSync } from "node:fs"
 
 export interface ProtobufField {
-  /** The field's name in JSON. It is empty for an inlined message. */
+  /**
+   * The JSON name of the protobuf field. It is empty if the field is a message whose fields appear directly in the parent object.
+   */
   readonly name: string
-  /** The field's type: a scalar, `map:` followed by a type, or the name of another message. */
+  /** The type of the protobuf field: a scalar type, `map:` followed by the value type, or the name of a message type. */
   readonly type: string
   readonly isRepeated: boolean
   /** True if the field is omitted from JSON when it is empty. */
@@ -12,7 +14,7 @@ export interface ProtobufField {
 export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
 
 interface Messages {
-  /** Message names by API version and kind, such as `apps/v1 Deployment`. */
+  /** The names of the protobuf message types, keyed by API version and kind, such as `apps/v1 Deployment`. */
   readonly kinds: ReadonlyMap<string, string>
   readonly fields: ReadonlyMap<string, ProtobufMessage>
 }

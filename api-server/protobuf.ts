@@ -2,8 +2,9 @@ import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
 import { type JsonObject, setOwnProperty } from "./object.ts"
 import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
 
-// Decodes Kubernetes' protobuf encoding. kubectl sends it for commands such as `create namespace`, and accepts JSON responses.
-// The envelope is `k8s\0` and a runtime.Unknown with the fields 1 TypeMeta (1 apiVersion, 2 kind) and 2 raw bytes.
+// This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`. A body is the
+// prefix `k8s\0` followed by a runtime.Unknown message. In that message, field 1 has the apiVersion and kind, and field 2 has the
+// encoded object.
 
 const MAGIC = Buffer.from("k8s\0")
 
@@ -25,10 +26,12 @@ export function decodeProtobuf(bytes: Buffer): JsonObject {
   return { apiVersion, kind, ...decodeMessage(message, envelope.get(2), 0) }
 }
 
-/** A varint, the bytes of any other wire type, or undefined for an absent field. */
+/**
+ * The raw value of a protobuf field: a bigint for a varint, bytes for any other wire type, or undefined if the field is absent.
+ */
 type WireValue = bigint | Uint8Array | undefined
 
-/** Yields the fields of a message. A value that is not a message has none. */
+/** Yields the number and value of each field in an encoded protobuf message. Yields nothing if the input is not a byte array. */
 function* iterateFields(bytes: WireValue): Generator<{ readonly number: number; readonly value: bigint | Uint8Array }> {
   if (!(bytes instanceof Uint8Array)) return
   let position = 0
@@ -73,7 +76,7 @@ function createTruncationError(): Error {
   return badRequestError("protobuf: unexpected end of the message")
 }
 
-/** Returns the last value of each field, by field number. */
+/** Decodes the fields of a protobuf message, keyed by field number. If a field occurs several times, the last value wins. */
 const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
   new Map(iterateFields(bytes).map(({ number, value }) => [number, value]))
 
@@ -110,7 +113,9 @@ function decodeMapEntry(type: string, bytes: bigint | Uint8Array, depth: number)
   return { key, value: type.endsWith("*") ? decodeStringList(value) : decodeValue(type, value, depth) }
 }
 
-/** Decodes a string list in a map value, which is wrapped in a message. */
+/**
+ * Decodes a protobuf message that contains only a list of strings. Protobuf needs such a wrapper when a map's values are lists.
+ */
 const decodeStringList = (bytes: bigint | Uint8Array): readonly string[] =>
   [...iterateFields(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? decodeText(value) : []))
 
@@ -141,7 +146,7 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
   }
 }
 
-/** Decodes a message whose only field is a string or bytes. */
+/** Decodes a protobuf message whose only field is a string or bytes, and returns that field as text. */
 const decodeWrappedText = (bytes: Uint8Array): string => decodeText(readFields(bytes).get(1))
 
 function parseEmbeddedJson(text: string): unknown {

@@ -3,7 +3,7 @@ import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import { type ApiVersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
 
-/** The resources that are served now: the built-in ones, and one set per registered definition. */
+/** The resource kinds that the embedded API server currently serves: the built-in kinds, and those of each registered CRD. */
 export class KindRegistry {
   readonly #builtin: readonly ServedKind[]
   readonly #custom = new Map<string, readonly ServedKind[]>()

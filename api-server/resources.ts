@@ -57,7 +57,10 @@ export interface ObjectWriteResult {
   readonly isCreated: boolean
 }
 
-/** Reads and writes objects by the rules that all kinds share. All methods are synchronous, so requests cannot race. */
+/**
+ * Reads and writes objects with the defaulting and validation of an API server. All methods are synchronous, so concurrent
+ * requests cannot interleave.
+ */
 export class ValidatingObjectStore {
   readonly deletion: ObjectDeleter
   readonly #store: RevisionedObjectStore

@@ -25,9 +25,9 @@ export function respondText(response: ServerResponse, code: number, text: string
   finishResponse(response, code, text)
 }
 
-export function finishResponse(response: ServerResponse, code: number, text: string | Uint8Array): void {
+export function finishResponse(response: ServerResponse, statusCode: number, body: string | Uint8Array): void {
   if (!response.hasHeader("cache-control")) response.setHeader("cache-control", "no-cache, private")
-  response.statusCode = code
-  response.setHeader("content-length", Buffer.byteLength(text))
-  response.end(text)
+  response.statusCode = statusCode
+  response.setHeader("content-length", Buffer.byteLength(body))
+  response.end(body)
 }

@@ -13,7 +13,7 @@ const labelName = /^(?:[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?\/)?[A-Za-z0-9](?:[-A-Za-
  */
 export function parseLabelSelector(text: string): ObjectPredicate {
   if (text.trim() === "") return matchAll
-  // Commas inside parentheses separate values, not requirements.
+  // Split the selector at commas, except inside parentheses, as in `env in (a,b)`.
   const matches = text.split(/,(?![^()]*\))/).map((part) => parseLabelRequirement(part.trim(), text))
   return (object) => matches.every((match) => match(object.metadata.labels ?? {}))
 }

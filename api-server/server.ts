@@ -22,9 +22,12 @@ export interface EmbeddedApiServerOptions {
   readonly listen: readonly ListenAddress[]
   /** CustomResourceDefinitions to serve from the start. */
   readonly definitions: readonly ServedCrd[]
-  /** Version conversions by CRD name, such as `bgppeers.metallb.io`. Without one, only `apiVersion` changes. */
+  /**
+   * The functions that convert objects between API versions, keyed by CRD name, such as `bgppeers.metallb.io`. If a CRD has no
+   * function, conversion changes only `apiVersion`.
+   */
   readonly conversions?: Readonly<Record<string, ApiVersionConverter>>
-  /** Objects to create at start if they do not exist, in order. List namespaces first. */
+  /** The objects to create when the server starts, unless they exist. They are created in order, so put Namespaces first. */
   readonly seeds?: readonly JsonObject[]
   /** The CIDRs of cluster IPs, primary family first. Two make the cluster dual-stack. Default 10.96.0.0/16. */
   readonly serviceCidrs?: readonly string[]
@@ -49,7 +52,7 @@ export interface EmbeddedApiServer {
   /** The URL of the first TCP listener, or an empty string if there is none. */
   readonly url: string
   readonly chaos: FailureInjectionSettings
-  /** Direct access to objects, with the same validation as over HTTP. */
+  /** A client that reads and writes objects within this process, without HTTP. Objects are validated as for HTTP requests. */
   readonly objects: InProcessApiClient
   readonly revision: () => number
   readonly counts: () => EmbeddedApiServerCounts

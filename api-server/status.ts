@@ -39,8 +39,8 @@ export function formatResourceName(kind: ServedKind): string {
 }
 
 /** Builds the `details` of a Status about one object. */
-export const buildStatusDetails = (kind: ServedKind, name: string, more: JsonObject = {}): JsonObject =>
-  omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...more })
+export const buildStatusDetails = (kind: ServedKind, name: string, extraFields: JsonObject = {}): JsonObject =>
+  omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
 export function badRequestError(message: string): ApiError {
   return new ApiError(400, "BadRequest", message)
@@ -82,15 +82,18 @@ export function forbiddenError(
   return new ApiError(403, "Forbidden", message, buildStatusDetails(kind, name, { causes }))
 }
 
-/** Creates a 422 error. `named` selects whether the message names the kind or the resource. */
+/**
+ * Creates the 422 Invalid error for an object. `identifyBy` selects whether the message uses the kind or the plural resource
+ * name.
+ */
 export function invalidObjectError(
   kind: ServedKind,
   name: string,
   causes: readonly StatusCause[],
-  named: "kind" | "resource" = "kind",
+  identifyBy: "kind" | "resource" = "kind",
 ): ApiError {
-  const word = named === "kind" ? kind.kind : kind.resource
-  // Use the API group under which the kind is stored, so that both Event APIs report the same group.
+  const word = identifyBy === "kind" ? kind.kind : kind.resource
+  // Events are served in two API groups. Use the group under which the kind is stored, so that the error is the same in both.
   const group = kind.storageKey.split("/")[0] ?? ""
   const full = group === "" ? word : `${word}.${group}`
   const texts = causes.map((cause) => (cause.field === undefined ? cause.message : `${cause.field}: ${cause.message}`))
@@ -101,10 +104,10 @@ export function invalidObjectError(
 }
 
 /** Creates a 422 error for invalid request options, such as `PatchOptions`. */
-export function invalidOptionsError(options: string, causes: readonly StatusCause[]): ApiError {
+export function invalidOptionsError(optionsKind: string, causes: readonly StatusCause[]): ApiError {
   const text = causes.map((cause) => `${cause.field}: ${cause.message}`).join(", ")
-  const details = { group: "meta.k8s.io", kind: options, causes }
-  return new ApiError(422, "Invalid", `${options}.meta.k8s.io "" is invalid: ${text}`, details)
+  const details = { group: "meta.k8s.io", kind: optionsKind, causes }
+  return new ApiError(422, "Invalid", `${optionsKind}.meta.k8s.io "" is invalid: ${text}`, details)
 }
 
 export function methodNotAllowedError(): ApiError {

@@ -23,11 +23,11 @@ export function toScaleSubresource(object: KubeObject): JsonObject {
  * Applies a Scale, or a merge patch of one, to a workload.
  * @throws {ApiError} 400 if `replicas` is invalid.
  */
-export function applyScaleSubresource(object: KubeObject, change: unknown): KubeObject {
-  const wanted = isObject(change) ? applyMergePatch(toScaleSubresource(object), change) : undefined
+export function applyScaleSubresource(object: KubeObject, scalePatch: unknown): KubeObject {
+  const wanted = isObject(scalePatch) ? applyMergePatch(toScaleSubresource(object), scalePatch) : undefined
   const replicas = getAtPath(wanted, "spec", "replicas")
   if (typeof replicas !== "number" || replicas < 0) throw badRequestError("spec.replicas must be a number of 0 or more")
-  const resourceVersion = getAtPath(change, "metadata", "resourceVersion")
+  const resourceVersion = getAtPath(scalePatch, "metadata", "resourceVersion")
   return {
     ...object,
     metadata: typeof resourceVersion === "string" ? { ...object.metadata, resourceVersion } : object.metadata,

@@ -18,7 +18,7 @@ export function buildTableResponse(
     readonly version: string
     readonly include: TableIncludeObjectPolicy
     readonly nowMs: number
-    /** Whether to include the column definitions. A watch sends them only once. */
+    /** True if the Table should include its column definitions. A watch sends them only with the first event. */
     readonly hasColumns: boolean
   },
 ): JsonObject {

@@ -14,7 +14,7 @@ export interface WatchEventSink {
   close(): void
 }
 
-/** Renders an object as itself, as a Table row or as its metadata. */
+/** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
 export type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
 export interface WatchOptions {
@@ -94,7 +94,10 @@ export function serveWatch(options: WatchOptions): () => void {
   return stop
 }
 
-/** Forwards an event. An object that starts or stops matching the selectors appears as ADDED or DELETED. */
+/**
+ * Sends an object change to the watch client. If the object starts or stops matching the watch's selectors, the event type is
+ * ADDED or DELETED.
+ */
 function relay(
   event: ObjectChangeEvent,
   kind: ServedKind,

@@ -9,10 +9,17 @@ export interface ChangedFieldSets {
   readonly modified: FieldSet
 }
 
-/** Returns the fields that were added, removed or modified. An added map or list is itself included. */
-export function findChangedFields(schema: OpenApiSchema | undefined, old: unknown, now: unknown): ChangedFieldSets {
+/**
+ * Compares two versions of an object, and returns the paths of the added, removed and modified fields. If a map or list was
+ * added, the result includes its own path as well as those of its entries.
+ */
+export function findChangedFields(
+  schema: OpenApiSchema | undefined,
+  before: unknown,
+  after: unknown,
+): ChangedFieldSets {
   const result = { added: new FieldSet(), removed: new FieldSet(), modified: new FieldSet() }
-  walk(schema, old, now, [], result)
+  walk(schema, before, after, [], result)
   return result
 }
 
@@ -52,7 +59,10 @@ function insertAll(schema: OpenApiSchema | undefined, value: unknown, path: read
   }
 }
 
-/** Returns the fields that a server-side apply of `value` owns. Maps and lists are not included, only their entries. */
+/**
+ * Returns the paths of the fields that a field manager owns after it applies `value` by server-side apply. For a map or list, the
+ * result has the paths of the entries, but not the path of the map or list itself.
+ */
 export function computeAppliedFields(schema: OpenApiSchema | undefined, value: unknown): FieldSet {
   const result = new FieldSet()
   const visit = (schema: OpenApiSchema | undefined, value: unknown, path: readonly string[]): void => {

@@ -26,11 +26,14 @@ export interface FieldManagerWrite {
   /** The time of the write in RFC 3339 format, in whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /** The top-level fields that this request cannot change, such as `status` in a write to the main resource. */
+  /**
+   * The top-level fields that this request cannot change. For example, `status` is ignored unless the request is for the status
+   * subresource.
+   */
   readonly ignored: readonly string[]
 }
 
-// Identity fields and fields that the server writes have no manager.
+// The fields that never appear in `managedFields`: those that identify the object, and those that the API server sets.
 const unowned = [
   ["f:apiVersion"],
   ["f:kind"],
@@ -52,13 +55,17 @@ const unowned = [
  * Returns the `managedFields` after a create, replace or patch. The writer takes ownership of the fields that it
  * changed.
  */
-export function updateManagedFields(old: KubeObject, now: KubeObject, write: FieldManagerWrite): ManagedFieldsEntry[] {
+export function updateManagedFields(
+  old: KubeObject,
+  updated: KubeObject,
+  write: FieldManagerWrite,
+): ManagedFieldsEntry[] {
   // Like kube-apiserver, ignore the `managedFields` in a request for a subresource.
-  const submitted = write.subresource === "" ? now.metadata.managedFields : undefined
+  const submitted = write.subresource === "" ? updated.metadata.managedFields : undefined
   if (submitted?.length === 1 && submitted[0] !== undefined && Object.keys(submitted[0]).length === 0) return []
   let managers = decode(submitted)
   if (managers.size === 0) managers = decode(old.metadata.managedFields)
-  const changes = findChangedFields(write.schema, withoutManagedFields(old), withoutManagedFields(now))
+  const changes = findChangedFields(write.schema, withoutManagedFields(old), withoutManagedFields(updated))
   const taken = selectOwnable(changes.added.union(changes.modified), write)
   const removed = selectOwnable(changes.removed, write)
   for (const manager of managers.values()) manager.fields = manager.fields.difference(taken).difference(removed)
@@ -178,7 +185,10 @@ function selectOwnable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
   return result
 }
 
-/** Returns the identity of a manager. For Apply, it does not depend on the API version. */
+/**
+ * Returns the key that identifies a field manager's entry in `managedFields`. For server-side apply, the key omits the API
+ * version.
+ */
 function getManagerKey(name: string, operation: string, write: { apiVersion: string; subresource: string }): string {
   return JSON.stringify([operation, name, operation === "Apply" ? "" : write.apiVersion, write.subresource])
 }

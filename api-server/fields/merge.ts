@@ -26,7 +26,10 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
   return [...kept, ...[...own.values()].map(cloneJson)]
 }
 
-/** Removes the fields that a field manager no longer applies (`removed`). A field stays if it contains a field in `kept`. */
+/**
+ * Implements field removal in server-side apply. It removes the fields in `removed`, which the field manager has left out of its
+ * new configuration. A field is not removed if it contains a field that is listed in `kept`.
+ */
 export function removeNoLongerAppliedFields(
   schema: OpenApiSchema | undefined,
   value: unknown,

@@ -1,8 +1,9 @@
 import { type JsonObject, isObject, setOwnProperty } from "../object.ts"
 
 /**
- * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is a trie whose steps are `f:name` (a field),
- * `k:{"port":80}` (a list item by key) or `v:"text"` (an item of a set). A node can be a member and have children.
+ * A set of field paths, as in `metadata.managedFields[].fieldsV1`. It is stored as a tree of path elements: `f:name` is a field,
+ * `k:{"port":80}` is a list item with that key, and `v:"text"` is a list item with that value. The set can contain both a path
+ * and paths below it.
  */
 export class FieldSet {
   isMember = false

@@ -15,8 +15,8 @@ export class ClusterIpAndNodePortAllocator {
   #next = 0x2f1d
 
   /**
-   * The first network determines the primary IP family.
-   * @throws {Error} if a network is not a valid CIDR.
+   * Creates an allocator for the given Service CIDRs and node port range. The first CIDR determines the primary IP family.
+   * @throws {Error} if a CIDR is invalid.
    */
   constructor(networks: readonly string[], ports: readonly [number, number]) {
     this.#networks = networks.map((text) => {
@@ -31,7 +31,7 @@ export class ClusterIpAndNodePortAllocator {
     return this.#networks.map((network) => (network.family === "ipv4" ? "IPv4" : "IPv6"))
   }
 
-  /** Returns the first host address of the primary network, for the `kubernetes` Service. */
+  /** Returns the first usable address of the first Service CIDR. It is the cluster IP of the `kubernetes` Service. */
   getFirstAddress(): string {
     const [network] = this.#networks
     return network === undefined ? "" : ipFromNumber(ipToNumber(network.address) + 1n, network.family)
@@ -41,7 +41,7 @@ export class ClusterIpAndNodePortAllocator {
     return this.#ports
   }
 
-  /** Called for every change of a Service in the store. */
+  /** Updates which cluster IPs and node ports are in use. Called whenever a stored Service is created, changed or deleted. */
   observe(old: KubeObject | undefined, now: KubeObject | undefined): void {
     if (now !== undefined) this.#count(now, 1)
     if (old !== undefined) this.#count(old, -1)
@@ -74,7 +74,7 @@ export class ClusterIpAndNodePortAllocator {
     const first = ipToNumber(network.address)
     const bits = getAddressBits(wanted) - network.length
     const size = Number(1n << BigInt(Math.min(bits, 20)))
-    // Skip the network address and the address of the `kubernetes` Service.
+    // The search skips the first two addresses of the CIDR: the network address, and the cluster IP of the `kubernetes` Service.
     const start = this.#advance()
     for (let i = 0; i < size; i++) {
       const offset = 2 + ((start + i) % Math.max(1, size - 3))

@@ -16,7 +16,7 @@ export const defineColumn = (name: string, cell: TableCellRenderer, type = "stri
 export const defineWideColumn = (name: string, cell: TableCellRenderer, type = "string"): TableColumn =>
   defineColumn(name, cell, type, 1)
 export const formatOrNone = (text: string): string => (text === "" ? "<none>" : text)
-/** Returns a renderer for the string at a path. */
+/** Returns a function that fills a table cell with the string at `path` in an object. */
 export const createStringCellRenderer =
   (...path: readonly (string | number)[]): TableCellRenderer =>
   (object) =>

@@ -1,7 +1,10 @@
 import type { AdditionalPrinterColumn, OpenApiSchema } from "../definition.ts"
 import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
 
-/** One served version of a resource. All versions share `storageKey`, and therefore their objects. */
+/**
+ * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so
+ * they show the same objects.
+ */
 export interface ServedKind {
   readonly group: string
   readonly version: string
@@ -13,13 +16,13 @@ export interface ServedKind {
   readonly shortNames: readonly string[]
   readonly categories: readonly string[]
   readonly verbs: readonly string[]
-  /** The subresources in discovery. Only `servedSubresources` are implemented. */
+  /** The subresources that API discovery lists for this kind. Only those in `servedSubresources` are implemented. */
   readonly subresources: readonly string[]
   readonly storageKey: string
   readonly isCustom: boolean
-  /** The schema of the whole object. Absent for kinds that are stored unchanged. */
+  /** The schema of the whole object. Absent for kinds whose objects are stored exactly as the client sends them. */
   readonly schema?: OpenApiSchema
-  /** The fields that an empty object of this kind has besides `metadata`. */
+  /** The fields, other than `metadata`, that an object of this kind has even if the client sets none. */
   readonly empty: JsonObject
   readonly columns: readonly TableColumn[]
   /** The `additionalPrinterColumns` of a custom resource. They replace `columns`. */
@@ -28,14 +31,17 @@ export interface ServedKind {
   readonly rules: KindRules
 }
 
-/** Kind-specific behavior, like a REST strategy in kube-apiserver. Common rules are in `resources.ts`. */
+/**
+ * The defaults, validation and other behavior of one resource kind, like a REST strategy in kube-apiserver. The behavior that all
+ * kinds share is in `resources.ts`.
+ */
 export interface KindRules {
-  /** Applies static defaults in place, before field ownership is computed. */
+  /** Fills in the kind's default values. It modifies the object, and runs before `managedFields` is updated. */
   readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
   readonly prepare?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => void
   readonly validate?: (object: KubeObject, old: KubeObject | undefined, subresource: string) => readonly StatusCause[]
-  /** Allocates addresses and ports in place, after validation. */
+  /** Assigns cluster IPs and node ports to a Service. It modifies the object, and runs after validation. */
   readonly allocate?: (object: KubeObject, old: KubeObject | undefined) => readonly StatusCause[]
   /** If true, `metadata.generation` increases when anything except metadata and status changes. */
   readonly hasGeneration?: boolean
@@ -52,7 +58,8 @@ export interface KindRules {
   /** The fields that a field selector can use in addition to `metadata.name` and `metadata.namespace`. */
   readonly selectable?: Readonly<Record<string, (object: KubeObject) => string>>
   /**
-   * Converts a stored object to this version. `encode` does the reverse. Only kinds with several versions have them.
+   * Converts an object from its stored API version to this API version. `encode` does the reverse. Only kinds with several API
+   * versions define these two functions.
    */
   readonly decode?: (object: KubeObject) => KubeObject
   readonly encode?: (object: KubeObject) => KubeObject

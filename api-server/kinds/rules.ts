@@ -242,7 +242,10 @@ export const crdKindRules: KindRules = {
   validate: validateCrd,
 }
 
-/** The rules of workload kinds, such as Deployment. They have a generation and a status subresource, but nothing runs them. */
+/**
+ * The behavior of workload kinds, such as Deployment. They have `metadata.generation` and a status subresource. The embedded API
+ * server only stores these objects, and creates no Pods for them.
+ */
 export const workloadKindRules: KindRules = {
   hasGeneration: true,
   hasStatusSubresource: true,

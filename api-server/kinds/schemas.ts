@@ -1,8 +1,8 @@
 import type { OpenApiSchema } from "../definition.ts"
 import { metadataSchema } from "../schema/shape.ts"
 
-// Schemas of the built-in kinds that are validated, merged and owned field by field. `nullable` marks a field that is a pointer
-// in Go. Such a field keeps its zero value, which is dropped from other fields.
+// This file has the schemas of built-in kinds, which are used for validation, merging and `managedFields`. As in kube-apiserver,
+// zero values such as 0 and "" are dropped, except from `nullable` fields (pointers in Go).
 
 const text: OpenApiSchema = { type: "string" }
 const integer: OpenApiSchema = { type: "integer" }

@@ -32,7 +32,7 @@ const hasSelector = (service: KubeObject): boolean => {
   return isObject(selector) && Object.keys(selector).length > 0
 }
 
-/** Returns the rules of Services, which take their cluster IPs and node ports from `allocator`. */
+/** Returns the defaults, validation and allocation for Services. Cluster IPs and node ports come from `allocator`. */
 export function createServiceKindRules(allocator: ClusterIpAndNodePortAllocator): KindRules {
   return {
     applyDefaults,
@@ -111,7 +111,7 @@ function keepAllocated(service: KubeObject, old: KubeObject): void {
       spec["clusterIP"] !== getAtPath(old, "spec", "clusterIP") &&
       isJsonEqual(spec["clusterIPs"], getAtPath(old, "spec", "clusterIPs"))
     ) {
-      // Only `clusterIP` was changed, so `clusterIPs` follows it.
+      // The update changed `spec.clusterIP` but not `spec.clusterIPs`, so set `clusterIPs` to match.
       spec["clusterIPs"] = [spec["clusterIP"]]
     } else if (spec["clusterIP"] === undefined) spec["clusterIP"] = getArrayAt(service, "spec", "clusterIPs")[0]
     for (const field of ["ipFamilies", "ipFamilyPolicy"])

@@ -34,7 +34,7 @@ function applyOperation(document: unknown, operation: JsonObject): unknown {
       return remove(document, path)
     case "replace":
       if (!hasValue) throw createRejection()
-      // kube-apiserver treats the replacement of a missing value as an addition.
+      // As in kube-apiserver, a JSON patch `replace` of a value that does not exist acts like `add`.
       if (read(document, path) === undefined) return add(document, path, cloneJson(operation["value"]))
       return add(remove(document, path), path, cloneJson(operation["value"]))
     case "move": {
@@ -56,7 +56,7 @@ function applyOperation(document: unknown, operation: JsonObject): unknown {
   }
 }
 
-// Returns a generic error. kube-apiserver hides the cause in the same way.
+// Creates the 422 error for a JSON patch that cannot be applied. As in kube-apiserver, the message does not give the cause.
 function createRejection(): ApiError {
   return new ApiError(422, "Invalid", "the server rejected our request due to an error in our request", {})
 }

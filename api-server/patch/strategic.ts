@@ -12,8 +12,8 @@ import {
 import { getFieldSchema } from "../schema/shape.ts"
 import { badRequestError } from "../status.ts"
 
-// Strategic merge patch, which merges list items by a key. The key comes from the kind's schema or, without one, from the field's
-// name, which has the same meaning in all built-in kinds.
+// This file implements strategic merge patch, which matches list items by a merge key. The merge key comes from the kind's
+// schema. For a kind without a schema, the key is looked up by the name of the list field.
 
 const keysByField: Readonly<Record<string, string>> = {
   conditions: "type",
@@ -46,7 +46,7 @@ function getListRule(schema: OpenApiSchema | undefined, field: string, parent: O
     if (key !== undefined) return { key, shouldMerge: true }
     return { shouldMerge: schema["x-kubernetes-patch-strategy"] === "merge" }
   }
-  // A list that the parent's schema does not declare is replaced, not merged.
+  // If the schema of the enclosing object does not declare this list, the patch replaces the list instead of merging it.
   if (parent?.properties !== undefined && parent["x-kubernetes-preserve-unknown-fields"] !== true)
     return { shouldMerge: false }
   const key = Object.hasOwn(keysByField, field) ? keysByField[field] : field === "ports" ? "containerPort" : undefined

@@ -54,7 +54,7 @@ function visit(
   }
 }
 
-/** Finds the old version of a list item by its keys. Items of unkeyed lists cannot be correlated. */
+/** Finds the item in the old list that has the same key fields as `item`. If the list has no key fields, no item matches. */
 function findOldItem(keys: readonly string[], item: unknown, old: unknown): unknown {
   if (keys.length === 0 || !Array.isArray(old) || !isObject(item)) return undefined
   return old.find(
@@ -94,7 +94,7 @@ function formatRuleMessage(rule: CelValidationRule, context: Record<string, unkn
       const text: unknown = "run" in program ? program.run(context) : undefined
       if (typeof text === "string" && text.trim() !== "") return text
     } catch {
-      // Fall back to the static message.
+      // The rule's `messageExpression` failed, so use its fixed `message`.
     }
   }
   return rule.message ?? `failed rule: ${rule.rule.trim()}`

@@ -11,7 +11,7 @@ export function getFieldSchema(schema: OpenApiSchema | undefined, field: string)
 
 export type FieldMergeStrategy = "map" | "set" | "keyed-list" | "atomic"
 
-/** Returns how a value is merged and owned: field by field, item by item, or atomically. */
+/** Returns how server-side apply merges a value and tracks its ownership: per field, per list item, or as a whole. */
 export function getFieldMergeStrategy(schema: OpenApiSchema | undefined, value: unknown): FieldMergeStrategy {
   if (isObject(value)) return schema?.["x-kubernetes-map-type"] === "atomic" ? "atomic" : "map"
   if (!Array.isArray(value)) return "atomic"
@@ -40,7 +40,7 @@ export function toSetItemPathElement(value: unknown): string {
 const text: OpenApiSchema = { type: "string" }
 const texts: OpenApiSchema = { type: "object", additionalProperties: text }
 
-/** The fields of ObjectMeta that are merged, owned or validated individually. */
+/** The schema of `metadata`. It lists only the fields that need their own rules for merging, field ownership or validation. */
 export const metadataSchema: OpenApiSchema = {
   type: "object",
   properties: {

@@ -42,7 +42,7 @@ export function getJsonTypeName(value: unknown): string {
   if (value === null) return "null"
   if (Array.isArray(value)) return "array"
   if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number"
-  // Go decodes numbers beyond int64 as floats.
+  // Like Go's JSON decoder, treat an integer that does not fit in int64 as a floating-point number.
   if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? "integer" : "number"
   return typeof value
 }
@@ -84,7 +84,10 @@ const formats: Readonly<Record<string, (text: string) => boolean>> = {
   duration: (text) => /^[-+]?(?:0|(?:\d+(?:\.\d*)?(?:ns|us|µs|ms|s|m|h))+)$/.test(text),
 }
 
-/** Compiles a pattern. Returns undefined if JavaScript cannot parse it; the pattern is then not enforced. */
+/**
+ * Compiles the regular expression in a schema's `pattern`. Returns undefined if JavaScript cannot parse it. Such a pattern is not
+ * enforced.
+ */
 function compilePattern(pattern: string): RegExp | undefined {
   if (!patterns.has(pattern)) {
     try {

@@ -6,7 +6,7 @@ import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
 import { metallbFieldManagerQuery } from "./secret.ts"
 
-/** An object with a `caBundle` for our webhooks. */
+/** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
 export interface CaBundleTarget {
   readonly collection: ResourceCollection
   readonly name: string
@@ -58,7 +58,7 @@ export async function injectCaBundle(
 ): Promise<Result<CaBundleInjectionResult, ApiFailure>> {
   const { resource } = collection
   const path = `${collection.path}/${name}`
-  // A CRD's schema may contain int64 values that must survive the round trip.
+  // Parse integers exactly. A CRD's schema may contain int64 values, which must not be rounded when the CRD is written back.
   const fetched = await cluster.request({ verb: "get", path, resource, hasExactIntegers: true, signal })
   if (!fetched.ok) return isNotFound(fetched.error) ? ok("missing") : fetched
   const object = getObjectAt(fetched.value)

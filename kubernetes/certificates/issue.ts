@@ -7,7 +7,8 @@ import { type WebhookCertificates, dayMs, type CertificateWithKey } from "./cert
 
 type Keys = webcrypto.CryptoKeyPair
 
-// The algorithm of all keys. RSA works with most cipher lists, and after a rollback MetalLB needs an RSA CA key.
+// The algorithm of all generated keys. RSA works with most TLS cipher suites. MetalLB also needs an RSA CA key if the user
+// switches back to MetalLB.
 const algorithm = {
   name: "RSASSA-PKCS1-v1_5",
   hash: "SHA-256",

@@ -23,7 +23,7 @@ export interface StoredCertificates {
   readonly hasWritten: boolean
 }
 
-/** The field manager of certificate writes, as in MetalLB. */
+/** The query parameter that sets the field manager when certificates are written. It uses the same name as MetalLB. */
 export const metallbFieldManagerQuery = { fieldManager: "MetalLB" }
 
 /** Reads the certificates from the Secret, and renews them if necessary. Returns an error on a write conflict. */
@@ -72,7 +72,10 @@ function toCertificates(pems: CertificatePems): WebhookCertificates {
   return { ca: toKeyPair("ca.crt", "ca.key"), server: toKeyPair("tls.crt", "tls.key") }
 }
 
-/** Builds the updated Secret. Its resourceVersion ensures that only one controller's write succeeds. */
+/**
+ * Returns the Secret with the new certificates. The Secret keeps its resourceVersion, so if several controllers update it at
+ * once, only one succeeds.
+ */
 function withCertificates(
   secret: JsonObject | undefined,
   namespace: string,

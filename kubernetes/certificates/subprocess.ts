@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url"
 import { SecretText } from "../../config/secret-text.ts"
 import type { WebhookCertificates, CertificateWithKey } from "./certificates.ts"
 
-/** A key pair as it is sent over the pipes to and from the issuing process. */
+/** A certificate and its private key as PEM text, for exchange with the child process that issues certificates. */
 export interface PemCertificateWithKey {
   readonly cert: string
   readonly key: string
@@ -55,7 +55,10 @@ export async function issueSelfSignedInSubprocess(nowMs: number): Promise<Certif
 const toKeyPair = ({ cert, key }: PemCertificateWithKey): CertificateWithKey => ({ cert, key: new SecretText(key) })
 
 const timeoutMs = 60_000
-/** The extension is `.ts` in the sources, and `.mjs` in the image. */
+/**
+ * The path of the script that issues certificates in a child process. Its extension is `.ts` in the source tree, and `.mjs` in
+ * the container image.
+ */
 const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta.url)}`, import.meta.url))
 
 /**

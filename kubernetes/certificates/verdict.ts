@@ -19,16 +19,18 @@ export type CertificateRenewalReason =
       readonly file: CertificateFile
       readonly atMs: number
     }
-  /** The private key is that of another certificate. */
+  /** The private key does not match the certificate. */
   | { readonly kind: "wrong-key"; readonly file: CertificateFile }
   /**
-   * The CA or the server certificate is unusable. `unusable-ca-key` means that the CA key is not RSA, so it cannot sign
-   * a new server certificate.
+   * The CA certificate or the server certificate is unusable. `unusable-ca-key` means that the CA's key is not an RSA key, so
+   * Troupe cannot sign a new server certificate with it.
    */
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
-/** How long before its expiry a certificate is renewed. Renewal can thus fail for weeks without an outage. */
+/**
+ * How long before its expiry a certificate is renewed. The margin is large, so that renewal can fail for weeks without an outage.
+ */
 const renewBeforeMs = 90 * dayMs
 /** The extended key usage of TLS servers (RFC 5280 §4.2.1.12). */
 const serverUse = "1.3.6.1.5.5.7.3.1"

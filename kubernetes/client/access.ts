@@ -9,16 +9,18 @@ import { systemClock, type ClientClock } from "./time.ts"
 export type TokenAuthorizationResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
-  /** The check could not be completed. `reason` is only for the log, because it may reveal details of the cluster. */
+  /**
+   * The token could not be checked. `reason` must only be logged, not sent to the client, because it may reveal cluster details.
+   */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
-/** Defines who is allowed: every user who may `get` a non-resource URL such as `/metrics`, or one specific user. */
+/** Specifies who is authorized: either every user whom RBAC allows to `get` a URL path such as `/metrics`, or one named user. */
 export type TokenAuthorizerOptions = {
   readonly cluster: ApiServerClient
   readonly time?: ClientClock
 } & (
   | { readonly nonResourceURL: string }
-  /** Allows only this user, with a token for this audience. */
+  /** Authorizes only this user, and only with a token that was issued for this audience. */
   | { readonly user: string; readonly audience: string }
 )
 
@@ -30,7 +32,7 @@ export interface TokenAuthorizer {
 }
 
 export interface TokenAuthorizerCounts {
-  /** The number of checks that needed a TokenReview. */
+  /** The number of token checks that were not answered from the cache and needed a TokenReview request. */
   readonly reviews: number
   readonly remembered: number
   readonly refusedAsBusy: number

@@ -32,10 +32,13 @@ interface Resource {
   readonly object: JsonObject
 }
 
-/** Resources by `Kind name`. */
+/** Configuration resources, keyed by kind and name with a space between them, such as `IPAddressPool default`. */
 type Resources = ReadonlyMap<string, Resource>
 
-/** Marks an object created from Helm values. The value is `SECRET/NAME`, so that a user's renamed copy does not count as one. */
+/**
+ * The annotation that marks an object as created from Helm values. Its value is `<Secret name>/<object name>`, so a copy that a
+ * user saves under another name is not mistaken for a generated object.
+ */
 const generatedAnnotation = `chart.${apiGroup}/generated-as`
 const resyncMs = 20_000
 const leaderPollMs = 1_000
@@ -51,7 +54,10 @@ export class HelmResourceReconciler {
   readonly #collections: ReturnType<typeof configurationCollections>
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
-  /** For each resource, its version and the Secret's version at our last write. The write is skipped while both are unchanged. */
+  /**
+   * The resourceVersions of each resource and of the chart's Secret when the resource was last written. The resource is not
+   * written again until one of the two changes.
+   */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
 
@@ -87,7 +93,10 @@ export class HelmResourceReconciler {
     return { kind: "done", hasWritten: false, requeueAfterMs: resyncMs }
   }
 
-  /** Applies the resources in the Secret. Returns the problems that the user must fix, or an API failure to retry. */
+  /**
+   * Applies the resources that the Helm chart has listed in its Secret. Returns the problems that the user must fix, or an API
+   * error if the call should be retried.
+   */
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
     if (listed === undefined) return ok(["The key resources.json is not a list of resources. Nothing was changed."])
@@ -98,8 +107,8 @@ export class HelmResourceReconciler {
     const errors = this.#validate(desired, foreign)
     if (errors.length > 0) return ok(["The resources in the Helm values are invalid. Nothing was changed.", ...errors])
 
-    // Write before deleting, so that renaming an advertisement does not interrupt it. A renamed pool overlaps the old pool, and
-    // is rejected until the old pool is deleted.
+    // Write the new resources before deleting the old ones, so that renaming an advertisement does not interrupt announcements. A
+    // renamed IPAddressPool is rejected at first, because it overlaps the old pool until that pool is deleted.
     let rejections = await this.#write(secret, desired, existing.value, signal)
     if (!rejections.ok) return rejections
     for (const [id, resource] of existing.value) {
@@ -158,7 +167,10 @@ export class HelmResourceReconciler {
     return ok(resources)
   }
 
-  /** Validates the resulting configuration before anything is written, so that a typo cannot delete a working pool. */
+  /**
+   * Validates the configuration that would result from the Helm values. This happens before any write, so that a typo in the
+   * values cannot delete a working IPAddressPool.
+   */
   #validate(desired: Resources, foreign: Resources): readonly string[] {
     const errors: string[] = []
     const lists = Object.entries(this.#collections).map(([list, { kind }]) => [
@@ -181,7 +193,7 @@ export class HelmResourceReconciler {
     return errors
   }
 
-  /** Returns the API server's messages for the resources that it rejected. */
+  /** Writes the desired resources. Returns the API server's error messages for the resources that it rejected. */
   async #write(
     secret: JsonObject,
     desired: Resources,

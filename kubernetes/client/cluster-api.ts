@@ -72,9 +72,9 @@ export interface KubernetesClusterApi extends ClusterApi {
   relistServices(): Promise<void>
   /** Ensures that the controller's ConfigurationState object exists, without setting a condition in it. */
   keepConfigurationState(): void
-  /** Returns the counters of each reconciler, by the resource that it writes. */
+  /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
-  /** Creates the frr-k8s backend of one node. Call it at most once. */
+  /** Creates the BGP backend that configures frr-k8s for one node. Call it at most once. */
   frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
   /** Stops all watches, and resolves when they are closed. */
   stop(): Promise<void>
@@ -97,8 +97,8 @@ interface CachedService extends ServiceForPodReadiness {
 }
 
 /**
- * Implements `ClusterApi` on an API server. Each collection is watched once, from its first use until `stop`. A
- * restarted actor is served from the cache.
+ * Creates the `ClusterApi` through which Troupe watches and writes Kubernetes objects. Each collection has a single watch, which
+ * runs from its first use until `stop`. A component that restarts and subscribes again gets the cached objects.
  */
 export function createClusterApi(
   cluster: ApiServerClient,
@@ -136,7 +136,8 @@ export function createClusterApi(
   const startServiceTopic = () => {
     const serviceInformer = addInformer<CachedService>(serviceCollection, (object, previous) => {
       const isLoadBalancer = getObjectAt(object, "spec")["type"] === "LoadBalancer"
-      // A speaker ignores Services of other types. A former LoadBalancer Service stays cached, so that it does not look deleted.
+      // A speaker caches only LoadBalancer Services. A Service that changes to another type stays cached, so that the change is
+      // not mistaken for a deletion.
       if (isSpeaker && !isLoadBalancer && previous === undefined) return undefined
       const facts = toServiceFacts(object)
       const isWritten =
@@ -167,7 +168,8 @@ export function createClusterApi(
     const collections = Object.entries(configurationCollections(namespace))
     const informers = collections.map(([name, collection]) => {
       const keep = createCustomResourceParser(collection, log)
-      // Pass each pool to the status writer, which reverts other clients' changes to the pool's status.
+      // Show each watched IPAddressPool to the status writer, so that the writer can correct a status that another client has
+      // changed.
       const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
@@ -178,7 +180,7 @@ export function createClusterApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
   const getSecretInformer = once(() => {
-    // Only speakers watch Secrets, so this is also the place to start their watch on the ConfigMap `bgpextras`.
+    // Start watching the ConfigMap `bgpextras` here too, because it is needed only by speakers, and only speakers watch Secrets.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })

@@ -47,8 +47,7 @@ export interface ApiRequest {
   readonly timeoutMs?: number
 }
 
-// The size limit of a response. It is far above any realistic page of a list, although 500 objects of etcd's maximum
-// size would exceed it.
+// The size limit of a response body. A page of 500 objects could exceed it in theory, but real pages are far smaller.
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */

@@ -12,7 +12,7 @@ import { systemClock } from "./time.ts"
 const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
-/** The ConfigMaps that were created through a `ConfigMapStore`. */
+/** Selects the ConfigMaps that Troupe's controller has created, by their `app.kubernetes.io/managed-by` label. */
 export const controllerConfigMaps = (namespace: string): ResourceCollection => ({
   ...configMapCollection(namespace),
   labelSelector: `${labelName}=${labelValue}`,
@@ -24,8 +24,8 @@ const toStored = (object: unknown): StoredConfigMap => ({
 })
 
 /**
- * Opens the ConfigMap `namespace/name`. Every request names the object, also the one that creates it (server-side
- * apply), so RBAC can restrict access with `resourceNames`.
+ * Returns a store that reads and writes the ConfigMap `namespace/name`. RBAC can limit access to this one ConfigMap with
+ * `resourceNames`, because the store creates it by server-side apply, which has the name in the URL.
  */
 export function openConfigMapStore(
   cluster: ApiServerClient,

@@ -15,8 +15,8 @@ import {
 } from "./writer.ts"
 
 /**
- * The condition type and the field manager for each source of a ConfigurationState condition. They match MetalLB's, so that
- * either program can update the object. MetalLB has no equivalent of `frr`.
+ * The condition type and field manager that each component uses in a ConfigurationState. The names are MetalLB's, so that both
+ * MetalLB and Troupe can update the object. The `frr` entry exists only in Troupe.
  */
 const reporters = {
   controller: { type: "poolReconcilerValid", fieldManager: "poolReconciler" },
@@ -29,7 +29,7 @@ const messageLimit = 32_768
 
 interface DesiredState {
   readonly labels: Readonly<Record<string, string>>
-  /** The desired condition from each source. The ConfigurationState is created even if there are no conditions. */
+  /** The condition that each component wants in the ConfigurationState. The object is created even if this map is empty. */
   readonly reports: ReadonlyMap<Reporter, { readonly condition: ConfigurationCondition; readonly reported: string }>
 }
 

@@ -11,7 +11,7 @@ export interface ApiRequestCounter {
   /** HTTP status, or `unreachable` when there was no answer. */
   readonly code: string
   readonly count: number
-  /** Time until the response headers arrived. */
+  /** A histogram of the time from sending a request until its response headers arrived. */
   readonly seconds: Histogram
 }
 

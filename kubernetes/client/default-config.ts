@@ -22,5 +22,5 @@ export function findDefaultKubeconfig(root = ""): readonly string[] | "pod" | un
   return existsSync(getHomeKubeconfigPath()) ? [getHomeKubeconfigPath()] : undefined
 }
 
-/** Names kubeconfig files in an error message. */
+/** Returns the text that identifies these kubeconfig files in an error message. */
 export const describeKubeconfig = (files: readonly string[]): string => `kubeconfig ${files.join(path.delimiter)}`

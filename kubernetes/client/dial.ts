@@ -6,11 +6,14 @@ import type { ClientTlsOptions } from "./exchange.ts"
 import { sleep, type ClientClock } from "./time.ts"
 
 const timeoutMs = 30_000
-/** Delays between attempts while no SYN is answered. kube-proxy picks an API server for each attempt, and may pick a dead one. */
+/**
+ * The delays between connection attempts while no TCP SYN has been answered. Retrying helps, because kube-proxy picks an API
+ * server for each connection and may pick one that is down.
+ */
 const synRetriesMs = [100, 100, 100, 100, 200]
 /**
- * Delays between connection attempts while no TLS handshake has completed. A successful TCP connection proves nothing, because a
- * proxy accepts connections even if its backend is down.
+ * The delays between connection attempts while no TLS handshake has completed. An established TCP connection is not enough,
+ * because a proxy accepts connections even if the API server behind it is down.
  */
 const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
 
@@ -72,7 +75,7 @@ export async function dialTls(
 
 /**
  * Calls `run` after each of the delays, and returns a function that cancels the remaining calls. Pending I/O is handled before
- * each call, so that a process that was paused sees a completed connection before it opens another.
+ * each call. If the process was paused, it thus notices a connection that has succeeded meanwhile, and does not open another.
  */
 function repeat(pausesMs: readonly number[], run: () => void, time: ClientClock): () => void {
   const cancelled = new AbortController()

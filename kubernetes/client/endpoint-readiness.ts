@@ -4,14 +4,17 @@ import { getUid } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult } from "./reconciler.ts"
 
 const resource = "endpointslices"
-/** Selects the EndpointSlices that Kubernetes' own controller manages. That controller later corrects any wrong write of ours. */
+/**
+ * Selects only the EndpointSlices that Kubernetes' EndpointSlice controller manages. If Troupe writes a wrong value to one, that
+ * controller corrects it.
+ */
 const labelSelector = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
 const maxParallelWrites = 16
 
 interface EndpointUpdate {
   readonly pods: readonly JsonObject[]
   readonly isReady: boolean
-  /** Returns false for a Service (`namespace/name`) whose endpoints must stay as they are. */
+  /** Returns true if the Service (`namespace/name`) may have the readiness of its endpoints changed. */
   readonly followsReadiness: (service: string) => boolean
 }
 
@@ -50,7 +53,10 @@ export async function setEndpointReadiness(
   return { kind: "done", hasWritten: patches.length > 0 }
 }
 
-/** Builds a JSON Patch (RFC 6902) for the Pods' endpoints. Unlike a PUT, it succeeds if another client made the same change. */
+/**
+ * Builds a JSON Patch (RFC 6902) that sets the readiness of the Pods' endpoints in an EndpointSlice. Unlike a PUT, the patch does
+ * not conflict if another client has already made the same change.
+ */
 function buildPatch(slice: JsonObject, podUids: ReadonlySet<string>, isReady: boolean): readonly JsonObject[] {
   return asArray(slice["endpoints"]).flatMap((endpoint, index) => {
     const uid = asString(getObjectAt(endpoint, "targetRef")["uid"])

@@ -4,8 +4,8 @@ import type { ClientClock } from "./time.ts"
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
   /**
-   * Returns true if the Event should be recorded individually. Otherwise it joins a summary that follows within a
-   * second.
+   * Returns true if the caller should record this Event on its own. If false, the Event is counted in a summary Event that is
+   * recorded within a second.
    */
   shouldRecordSeparately(event: KubernetesServiceEvent): boolean
   stop(): void
@@ -29,13 +29,13 @@ export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, ref
 
 /** The Events with the same component, node, type and reason. */
 interface EventGroup extends TokenBucket {
-  /** Events since the last summary. */
+  /** The number of Events that are waiting to be combined into the next summary Event. */
   count: number
   first: KubernetesServiceEvent | undefined
   cancel: (() => void) | undefined
 }
 
-/** The size of the token bucket: how many Events of a burst are recorded individually. */
+/** How many similar Events in a burst are recorded individually. Further Events are combined into a summary Event. */
 const burst = 100
 const refillMs = 100
 const summaryDelayMs = 1000

@@ -9,8 +9,9 @@ import { createEventAggregator, takeToken, type TokenBucket } from "./event-aggr
 import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./time.ts"
 
 /**
- * Records Events asynchronously, like client-go. Identical Events raise a `count`. Each object has a token bucket of
- * 25, with one more every five minutes. Bursts across Services are aggregated (`event-aggregator.ts`).
+ * Records Kubernetes Events asynchronously, like client-go. Repeating an Event increases its `count`. Each object is limited to a
+ * burst of 25 Events, and then to one every five minutes. Similar Events for many Services are combined into a summary (see
+ * `event-aggregator.ts`).
  */
 export interface EventRecorder {
   record(event: KubernetesServiceEvent): void
@@ -30,7 +31,7 @@ export interface EventRecorderCounts {
   readonly lost: number
 }
 
-/** An Event with its involved object. */
+/** A Kubernetes Event, together with the Service or Node that the Event is about. */
 interface ObjectEvent extends Pick<KubernetesServiceEvent, "type" | "reason" | "message" | "component"> {
   readonly object: {
     readonly kind: "Service" | "Node"
@@ -43,7 +44,7 @@ interface ObjectEvent extends Pick<KubernetesServiceEvent, "type" | "reason" | "
 
 interface EventSeries {
   readonly namespace: string
-  /** The name of the Event object. It changes if the object has expired. */
+  /** The name of the Event object. If that object expires, a new one is created under a new name. */
   name: string
   readonly first: string
   count: number
@@ -77,7 +78,8 @@ const attempts = 6
 export function createEventRecorder(cluster: ApiServerClient, time: ClientClock): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
-  // Each lane is a queue that sends one Event at a time. The Events of one object share a lane, so they stay in order.
+  // Events are sent through several parallel queues ("lanes"), each of which sends one Event at a time. All Events of one object
+  // use the same queue, so they stay in order.
   const lanes: Lane[] = Array.from({ length: laneCount }, () => ({ queue: [], sending: undefined }))
   let waiting = 0
   const stopped = new AbortController()
@@ -142,7 +144,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ClientClock)
       waiting--
       counts[(await write(work)) ? "written" : "lost"]++
     }
-    // Clear this without awaiting anything first, so that the next queued Event restarts the send loop.
+    // Mark the queue as idle with no `await` after the loop. Otherwise an Event that is queued in between would not be sent.
     lane.sending = undefined
   }
 

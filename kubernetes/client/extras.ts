@@ -3,21 +3,21 @@ import { getObjectAt, asString } from "./json.ts"
 import type { ResourceWriterContext } from "./writer.ts"
 
 /**
- * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `read`. Without
- * `read`, logs that the ConfigMap has no effect.
+ * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `onText`. Without
+ * `onText`, logs that the ConfigMap has no effect.
  */
 export function watchBgpExtrasConfigMap(
   context: ResourceWriterContext,
-  read: ((text: string) => void) | undefined,
+  onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context
   const collection = selectByName(configMapCollection(namespace), "bgpextras")
   const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
   informer.listen({
-    listed: () => read?.([...informer.values.values()].join("")),
+    listed: () => onText?.([...informer.values.values()].join("")),
     changed(key, text) {
-      if (read !== undefined) {
-        if (informer.isListed) read(text ?? "")
+      if (onText !== undefined) {
+        if (informer.isListed) onText(text ?? "")
         // MetalLB logs a similar message, because raw FRR configuration can break every BGP session.
         if (text)
           log.info(`ConfigMap ${key} is appended to the FRR configuration; use raw FRR configuration at your own risk`)

@@ -18,9 +18,14 @@ import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
 import type { ResourceWriterContext } from "./writer.ts"
 
-/** The debounce times before a write. The time is longer right after a write, because more changes are likely then. */
+/**
+ * How long to wait for more changes before writing the FRRConfiguration. The wait is longer right after a write, because more
+ * changes are likely then.
+ */
 const quietMs = { first: 50, afterWrite: 500 }
-/** Maximum debounce time, the same as frr-k8s's own. */
+/**
+ * The longest time for which further changes can postpone a write of the FRRConfiguration. frr-k8s uses the same debounce time.
+ */
 const maxDebounceMs = 3_000
 /** Retry interval while frr-k8s is not installed. */
 const crdRetryMs = 90_000
@@ -38,16 +43,18 @@ export function createFrrK8sBackend(
   const { path, resource, apiVersion, kind } = frrK8sCollections.configurations(namespace)
   const reconciler = startReconciler({ description: "FRRConfiguration", workers: 1, reconcile, log, time })
   const listeners = new Set<(status: FrrStatus) => void>()
-  /** The speaker's latest spec. It becomes `desired` after the debounce time. */
+  /** The latest FRRConfiguration spec that the speaker has requested. It is copied to `desired` after the debounce delay. */
   let wanted: { readonly spec: FrrConfigurationSpec | undefined } | undefined
   let desired: typeof wanted
-  /** The pending debounce timer. It runs while `wanted` has changes that were not yet copied to `desired`. */
+  /** The debounce timer that delays writing the FRRConfiguration. It runs while a requested spec is waiting to be written. */
   let burst: { readonly sinceMs: number; readonly debounceMs: number; readonly cancel: () => void } | undefined
   let writtenAtMs = Number.NEGATIVE_INFINITY
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
   /** The API server's reason for rejecting this node's FRRConfiguration. */
   let refusal: string | undefined
-  /** Conflicting FRRConfigurations, listed after frr-k8s has reported the error `problem`. */
+  /**
+   * The latest error that frr-k8s reported, and the names of the FRRConfigurations that conflicted with this node's at that time.
+   */
   let conflicts: { readonly problem: string; readonly names: readonly string[] } | undefined
   let lastPublished: FrrStatus | undefined
 
@@ -116,7 +123,8 @@ export function createFrrK8sBackend(
   function publish(): void {
     const node = watching?.nodes.values.get(nodeName)
     const problem = refusal ?? node?.problem
-    // Look up the conflicting FRRConfigurations before reporting the problem, so that it causes one Event and not two.
+    // Find the conflicting FRRConfigurations before reporting frr-k8s's error. Otherwise the error would cause two Kubernetes
+    // Events: one without their names and one with them.
     if (refusal === undefined && problem !== undefined && conflicts?.problem !== problem)
       return void findConflicts(problem)
     const others = refusal === undefined ? (conflicts?.names ?? []) : []
@@ -203,7 +211,7 @@ interface SessionState {
   readonly session: FrrSessionStatus
 }
 
-/** Parses a BGPSessionState of frr-k8s. Its label has an IPv6 address in full, with `-` in place of `:`. */
+/** Parses a BGPSessionState of frr-k8s. frr-k8s writes an IPv6 peer address in its expanded form, with `-` in place of `:`. */
 function parseSessionState(object: JsonObject): SessionState | undefined {
   const { peer, vrf, bgpStatus, bfdStatus } = getObjectAt(object, "status")
   const name = asString(peer)
@@ -216,9 +224,9 @@ function parseSessionState(object: JsonObject): SessionState | undefined {
   }
 }
 
-/** Compares two specs, ignoring the defaults that the API server adds. */
-export const isSameFrrConfigurationSpec = (present: unknown, wanted: FrrConfigurationSpec): boolean =>
-  isDeepStrictEqual(withoutDefaults(present), withoutDefaults(wanted))
+/** Returns true if two FRRConfiguration specs are equal, ignoring the default values that the API server adds. */
+export const isSameFrrConfigurationSpec = (actualSpec: unknown, desiredSpec: FrrConfigurationSpec): boolean =>
+  isDeepStrictEqual(withoutDefaults(actualSpec), withoutDefaults(desiredSpec))
 
 function withoutDefaults(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(withoutDefaults)

@@ -4,8 +4,8 @@ const delayMs = 300
 const maxAttempts = 10
 
 /**
- * Sends an idempotent request, and repeats it every 300 ms until one attempt completes. Then aborts the others.
- * A write that reaches etcd during a leader election hangs for 7 s. Earlier attempts stay open, so a slow server can still answer.
+ * Sends an idempotent request, and sends another copy every 300 ms until one copy completes. The remaining copies are then
+ * aborted. This avoids a long wait, because a write that reaches etcd during an etcd leader election hangs for 7 s.
  */
 export async function sendHedgedRequest<T>(
   send: (signal: AbortSignal) => Promise<T>,

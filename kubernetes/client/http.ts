@@ -22,12 +22,15 @@ export interface ConnectionPool {
   close(): void
 }
 
-/** How long an idle connection stays open. It is below the API server's 90 s, to avoid a race with its close. */
+/**
+ * How long an idle connection stays open. The API server closes idle connections after 90 s. Closing them earlier avoids sending
+ * a request just as the server closes the connection.
+ */
 const idleMs = 30_000
 
 /**
- * Creates a connection pool for one server, which is replaced when the TLS options change. It uses Node's own clients,
- * because libraries cost 30 MB or more.
+ * Creates a pool of HTTP connections to one API server. The connections are replaced when the TLS options change. The pool uses
+ * Node's built-in HTTP clients, because third-party clients need 30 MB or more of memory.
  */
 export function createConnectionPool(time: ClientClock): ConnectionPool {
   let transport: Transport | undefined
@@ -82,7 +85,7 @@ function sendHttp1(
   const { request } = url.startsWith("http:") ? http : https
   return new Promise((resolve, reject) => {
     const sent = request(url, { method, headers, agent, signal }, (response) => {
-      // An unread response must not raise an unhandled error.
+      // Without a listener, an error on a response that nobody reads would crash the process.
       response.on("error", () => undefined)
       resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response })
     })

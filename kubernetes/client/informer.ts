@@ -13,7 +13,7 @@ export interface Informer<T> {
   readonly connection: InformerConnectionState
   /** True if the last request found that the CRD is not installed. */
   readonly isCrdMissing: boolean
-  /** Forces a relist, and resolves when it has been delivered. */
+  /** Lists the collection again, and resolves when the cache has been updated. */
   relist(): Promise<void>
   /** Adds a listener. It cannot be removed, and lives as long as the informer. */
   listen(listener: InformerListener<T>): void

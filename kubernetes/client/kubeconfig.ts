@@ -63,7 +63,7 @@ async function loadCredentials(config: KubeConfig): Promise<ApiServerCredentials
   return omitUndefined({ headers, tls: Object.fromEntries(set), proxy: isProxied ? agent : undefined })
 }
 
-/** Merges the files. As with kubectl, the first definition wins. */
+/** Reads and merges kubeconfig files. As in kubectl, if several files define the same name, the first file wins. */
 function readConfigs(files: readonly string[]): Result<KubeConfig, string> {
   const merged = new KubeConfig()
   const selectNew = <T extends { readonly name: string }>(have: readonly T[], more: readonly T[]) =>
@@ -93,7 +93,7 @@ function readConfig(file: string): Result<KubeConfig, string> {
     return err(`kubeconfig ${file} cannot be read (${code})`)
   }
   const lines = new LineCounter()
-  // Errors must not quote the source, which contains secrets.
+  // Parse errors must not quote the kubeconfig, because it contains credentials.
   const document = parseDocument(text, { prettyErrors: false, lineCounter: lines })
   const [syntaxError] = document.errors
   if (syntaxError) return err(`kubeconfig ${file} is not YAML: line ${lines.linePos(syntaxError.pos[0]).line}`)

@@ -5,8 +5,8 @@ import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 export type LeasePermission = { readonly isAllowed: true } | { readonly isAllowed: false; readonly reason: string }
 
 /**
- * Checks the rights to get, create and update the Lease by dry runs. An error means that the result is unknown, and the
- * caller should retry.
+ * Uses dry-run requests to check whether RBAC allows getting, creating and updating the Lease. If it returns an error, the answer
+ * is unknown and the caller should retry.
  */
 export async function checkLeasePermission(
   cluster: Pick<ApiServerClient, "request">,
@@ -25,10 +25,11 @@ export async function checkLeasePermission(
     const response = await cluster.request({ ...attempt, resource: "leases", signal })
     if (response.ok) continue
     const { error } = response
-    // With 401, the request never reached authorization.
+    // These errors do not show whether RBAC allows the request. With 401, for example, authentication failed before RBAC was
+    // checked.
     if (error.kind === "unreachable" || [401, 429].includes(error.status) || error.status >= 500)
       return err(error.message)
-    // Other statuses, such as 404, 409 and 422, imply that the request was authorized.
+    // Only 403 means that permission is missing. Errors such as 404, 409 and 422 occur after the request was authorized.
     if (error.status === 403) return ok({ isAllowed: false, reason: error.message })
   }
   return ok({ isAllowed: true })

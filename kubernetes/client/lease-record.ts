@@ -1,14 +1,17 @@
 import { type JsonObject, asNumber, getObjectAt, asString } from "./json.ts"
 import { formatMicroTimestamp } from "./time.ts"
 
-/** A `coordination.k8s.io/v1` Lease as the election reads and writes it. */
+/** The fields of a `coordination.k8s.io/v1` Lease that leader election uses. */
 export interface LeaseRecord {
   /** The identity of the holder. It is empty if the Lease was released. */
   readonly holder: string
   readonly durationMs: number
-  /** The Lease's `leaseTransitions`. */
+  /** The Lease's `leaseTransitions` field, which counts the changes of leader. */
   readonly term: number
-  /** The Lease's spec. Any change proves that the holder is alive. Its timestamps are never compared with our clock. */
+  /**
+   * The Lease's spec. Any change to it shows that the leader is alive. Its timestamps are never compared with the local clock,
+   * because the clocks of nodes may differ.
+   */
   readonly spec: JsonObject
 }
 
@@ -26,7 +29,7 @@ export interface LeaseClaim {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
-  /** The leadership term. A renewal does not change it. */
+  /** A counter that increases each time a new leader is elected. Renewing the Lease does not change it. */
   readonly term: number
   readonly acquireTime: unknown
 }

@@ -9,9 +9,9 @@ import type { ApiClientLogger } from "./log.ts"
 import { formatMicroTimestamp, sleep, systemClock, type ClientClock } from "./time.ts"
 
 /**
- * Options for client-go's leader election algorithm. A candidate takes over when the Lease has not changed for
- * `leaseDurationMs` on its own monotonic clock. A leader steps down `renewDeadlineMs` after it sent its last successful
- * renewal. The defaults tolerate clock rates that differ by a fifth.
+ * Options for leader election, which works as in client-go. A candidate takes over when it has seen no change to the Lease for
+ * `leaseDurationMs`. The leader steps down `renewDeadlineMs` after it sent its last successful renewal. The defaults are safe
+ * even if one node's clock runs 20% faster than another's.
  */
 export interface LeaderElectionOptions {
   readonly namespace: string
@@ -19,25 +19,28 @@ export interface LeaderElectionOptions {
   readonly name: string
   /** The holder identity of this candidate. It must be unique for each process start. */
   readonly identity: string
-  /** How long candidates wait before they take over. Default 15 s. */
+  /** How long the Lease must go without renewal before another candidate takes over as leader. Default 15 s. */
   readonly leaseDurationMs?: number
   /** A leader steps down if it cannot renew the Lease for this time. Default 10 s. */
   readonly renewDeadlineMs?: number
-  /** Interval between attempts. Default 2 s. */
+  /** The interval between attempts to acquire or renew the Lease. Default 2 s. */
   readonly retryPeriodMs?: number
 }
 
 export interface LeaderElectionHandlers {
-  /** Leadership was acquired. `term` increases with every new leadership. */
+  /** Called when this process becomes the leader. `term` is a counter that increases each time a new leader is elected. */
   started(term: number): void
-  /** Leadership was lost. The Lease is released or requested again only after the returned promise resolves. */
+  /**
+   * Called when this process stops being the leader. The election waits for the returned promise before it releases the Lease or
+   * tries to acquire it again.
+   */
   stopped(reason: string): void | Promise<void>
 }
 
 interface Observed {
   readonly lease: JsonObject
   readonly record: LeaseRecord
-  /** The time at which this process first saw this Lease record, on its monotonic clock. */
+  /** The time on the monotonic clock at which this process first saw this version of the Lease. */
   readonly sinceMs: number
 }
 
@@ -50,18 +53,18 @@ type Attempt =
 export function startLeaderElection(
   cluster: Pick<ApiServerClient, "request">,
   options: LeaderElectionOptions,
-  on: LeaderElectionHandlers,
+  handlers: LeaderElectionHandlers,
   log: ApiClientLogger,
   time: ClientClock = systemClock,
 ): Result<Election, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
   const error = validate(complete)
-  return error === undefined ? ok(new Election(cluster, complete, on, log, time)) : err(error)
+  return error === undefined ? ok(new Election(cluster, complete, handlers, log, time)) : err(error)
 }
 
 export type { Election }
 
-/** One candidate for a Lease. It campaigns from its creation until `stop`. */
+/** Takes part in the leader election for one Lease. It tries to become or remain the leader until `stop` is called. */
 class Election {
   readonly #cluster: Pick<ApiServerClient, "request">
   readonly #options: Required<LeaderElectionOptions>
@@ -75,7 +78,10 @@ class Election {
   #observed: Observed | undefined
   #isLeader = false
   #deadlineMs = 0
-  /** Resolves when the `stopped` handler has finished. Undefined until that handler is called for the current term. */
+  /**
+   * Resolves when the `stopped` handler, which is called when leadership ends, has finished. Undefined if the handler has not
+   * been called since this process last became the leader.
+   */
   #draining: Promise<void> | undefined
   #isDrained = false
   #lastLoggedError = ""
@@ -98,8 +104,8 @@ class Election {
   }
 
   /**
-   * Returns true while this candidate leads. It checks the clock, so it is false right after a long pause. Call it before each
-   * write.
+   * Returns true if this process is the leader. Call it before each write. It compares the renew deadline with the clock, so it
+   * is correct even right after the process was paused.
    */
   isLeader(): boolean {
     return this.#isLeader && this.#time.monotonicMs() < this.#deadlineMs
@@ -110,7 +116,10 @@ class Election {
     return this.#observed?.record.holder ?? ""
   }
 
-  /** Returns true if RBAC has denied the Lease for the whole renew deadline. A starting API server denies it only briefly. */
+  /**
+   * Returns true if RBAC has denied access to the Lease for as long as the renew deadline. Shorter denials are ignored, because
+   * they also occur while an API server starts.
+   */
   isForbidden(): boolean {
     const sinceMs = this.#forbiddenSinceMs
     return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
@@ -139,7 +148,7 @@ class Election {
     }
   }
 
-  /** Retries until the Lease is ours. Returns undefined after `stop`. */
+  /** Keeps trying to acquire the Lease until this process holds it. Returns undefined if `stop` is called first. */
   async #acquire(): Promise<Extract<Attempt, { kind: "held" }> | undefined> {
     const { renewDeadlineMs, retryPeriodMs } = this.#options
     const { signal } = this.#stopping
@@ -156,7 +165,10 @@ class Election {
     return undefined
   }
 
-  /** Renews the Lease until leadership is lost, or until `stop` was called and the `stopped` handler has finished. */
+  /**
+   * Keeps renewing the Lease until leadership is lost. During shutdown, it keeps renewing until the `stopped` handler has
+   * finished.
+   */
   async #renew(): Promise<void> {
     const { renewDeadlineMs } = this.#options
     const lost = new AbortController()
@@ -189,7 +201,10 @@ class Election {
     cancelDeadline()
   }
 
-  /** Waits for one retry period. Returns early when `stop` is called, or when the `stopped` handler finishes. */
+  /**
+   * Waits until the Lease is due for renewal. Returns early if leadership is lost, or when shutdown reaches its next step: `stop`
+   * is called, or the `stopped` handler finishes.
+   */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
@@ -212,7 +227,10 @@ class Election {
     }
   }
 
-  /** Records since when RBAC has denied access to the Lease, and logs each new error once. */
+  /**
+   * Processes the result of an attempt to acquire or renew the Lease. It tracks how long RBAC has been denying access, and logs
+   * each new error once.
+   */
   #record(attempt: Attempt): void {
     const error = attempt.kind === "failed" ? attempt.error : undefined
     if (error?.kind === "refused" && error.status === 403) this.#forbiddenSinceMs ??= this.#time.monotonicMs()
@@ -227,7 +245,8 @@ class Election {
 
   async #tryAcquireOrRenew(isRenewal: boolean, signal?: AbortSignal): Promise<Attempt> {
     const { identity } = this.#options
-    // A renewal needs no read first: the resourceVersion detects another writer.
+    // The leader renews the Lease without reading it first. If another client has changed the Lease, the update fails with a
+    // conflict.
     if (isRenewal && this.getHolder() === identity) {
       const renewed = await this.#claim(this.#observed, signal)
       if (renewed.kind === "held") return renewed
@@ -239,12 +258,13 @@ class Election {
     }
     const { record, sinceMs } = current.value
     const isHeld = record.holder !== "" && this.#time.monotonicMs() < sinceMs + record.durationMs
-    // A leader that finds the Lease released or expired has lost it, and must start a new term.
+    // Do not take a Lease that another candidate holds. If a renewal finds that this process is no longer the holder, leadership
+    // is lost, even if the Lease is now free.
     if (record.holder !== identity && (isHeld || isRenewal)) return { kind: "other", holder: record.holder }
     return this.#claim(current.value, signal)
   }
 
-  /** Writes our identity into the Lease. Creates the Lease if `current` is undefined. */
+  /** Writes this process's identity into the Lease as its holder. Creates the Lease if `current` is undefined. */
   async #claim(current: Observed | undefined, signal: AbortSignal | undefined): Promise<Attempt> {
     const { namespace, name, identity, leaseDurationMs } = this.#options
     const fromMs = this.#time.monotonicMs()
@@ -261,7 +281,7 @@ class Election {
     return written.ok ? { kind: "held", term, fromMs } : { kind: "failed", error: written.error }
   }
 
-  /** Releases the Lease if this candidate holds it. It tries only once: after a failure the Lease simply expires. */
+  /** Releases the Lease if this process holds it. A failed release is not retried, because the Lease expires anyway. */
   async #release(): Promise<void> {
     if (this.#observed?.record.holder !== this.#options.identity) return
     const { lease, record } = this.#observed
@@ -269,8 +289,8 @@ class Election {
   }
 
   /**
-   * Sends a request for the Lease, and stores the returned Lease. The timeout leaves time for one retry before the renew
-   * deadline.
+   * Sends an API request for the Lease, and remembers the Lease in the response. The timeout is short enough that the leader can
+   * retry once before its renew deadline.
    */
   async #request(
     verb: "get" | "create" | "update",

@@ -29,7 +29,8 @@ export async function loadApiServerClient(
   if (!found.ok) return found
   const { login, from } = found.value
   try {
-    // Loads the credentials once, so that a broken plugin or missing file fails here and not in every watch.
+    // Load the credentials now, so that a broken credential plugin or a missing file causes one clear error and not one per
+    // watch.
     const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.loadCredentials())
     if (credentials === undefined) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
   } catch (thrown) {

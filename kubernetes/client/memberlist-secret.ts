@@ -18,8 +18,8 @@ const attempts = 6
 const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.status < 500 && error.status !== 429
 
 /**
- * Creates the gossip Secret if it is missing. As in MetalLB, `secretkey` is 16 random bytes in unpadded base64.
- * Transient errors are retried.
+ * Creates the Secret with the memberlist (gossip) encryption key if it is missing, and retries after transient errors. As in
+ * MetalLB, `secretkey` is 16 random bytes in unpadded base64.
  */
 export async function ensureMemberlistSecret(
   cluster: Pick<ApiServerClient, "request">,
@@ -60,7 +60,7 @@ export async function ensureMemberlistSecret(
     },
   })
   if (created.ok) return ok("created")
-  // Another replica was faster, or the response to an earlier attempt was lost.
+  // The Secret already exists. Either another replica created it, or an earlier attempt succeeded but its response was lost.
   if (created.error.kind === "refused" && created.error.reason === "AlreadyExists") return ok("present")
   return fail("create", created.error)
 

@@ -8,8 +8,8 @@ export const getObjectName = (object: unknown) => asString(getObjectAt(object, "
 export const getUid = (object: unknown) => asString(getObjectAt(object, "metadata")["uid"])
 
 /** Compares two resourceVersions of one resource, which are increasing decimal numbers (KEP 5504). */
-export function isResourceVersionAtLeast(version: string, other: string): boolean {
-  return version.length === other.length ? version >= other : version.length > other.length
+export function isResourceVersionAtLeast(version: string, minimum: string): boolean {
+  return version.length === minimum.length ? version >= minimum : version.length > minimum.length
 }
 
 /** An entry of `metadata.ownerReferences`. */
@@ -20,13 +20,13 @@ export interface OwnerReference {
   readonly uid: string
 }
 
-/** Returns the owner references with `owner` in place of any other owning Pod, or undefined if no change is needed. */
+/** Returns an object's owner references with `owner` as the only Pod among them. Returns undefined if no change is needed. */
 export function withOwnerReference(
-  present: unknown,
+  currentReferences: unknown,
   owner: OwnerReference | undefined,
 ): readonly unknown[] | undefined {
   if (owner === undefined) return undefined
-  const references = asObjectArray(present)
+  const references = asObjectArray(currentReferences)
   const pods = references.filter(({ kind }) => kind === "Pod")
   if (pods.length === 1 && pods[0]?.["uid"] === owner.uid) return undefined
   return [...references.filter(({ kind }) => kind !== "Pod"), owner]

@@ -5,7 +5,7 @@ import { getUid } from "./metadata.ts"
 /** The cache of one collection, keyed by `namespace/name`, or by name for cluster-scoped objects. */
 export interface ObjectCache<T> {
   readonly values: ReadonlyMap<string, T>
-  /** Converts an API object to an entry that can be passed to `replace`. Does not change the cache. */
+  /** Converts a Kubernetes object to a cache entry without storing it. Pass such entries to `replace` to store them. */
   convert(key: string, object: JsonObject): ObjectCacheEntry<T>
   /** Replaces the whole collection. Keys that are not in `entries` are deleted. */
   replace(entries: ReadonlyMap<string, ObjectCacheEntry<T>>): void
@@ -20,35 +20,39 @@ export interface ObjectCacheEntry<T> {
 }
 
 /**
- * Creates an empty cache. `keep` converts an API object to the cached value, or returns undefined to ignore the object. `changed`
- * is called only if a cached value changes.
+ * Creates an empty cache. `toCachedValue` converts an API object to the cached value, or returns undefined to ignore the
+ * object. `onChange` is called only if a cached value changes.
  */
 export function createObjectCache<T>(
-  keep: (object: JsonObject, previous: T | undefined) => T | undefined,
-  changed: (key: string, value: T | undefined) => void,
+  toCachedValue: (object: JsonObject, previous: T | undefined) => T | undefined,
+  onChange: (key: string, value: T | undefined) => void,
 ): ObjectCache<T> {
   const values = new Map<string, T>()
   const uids = new Map<string, string>()
 
   function convert(key: string, object: JsonObject): ObjectCacheEntry<T> {
     const uid = getUid(object)
-    return { uid, value: keep(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined) }
+    return {
+      uid,
+      value: toCachedValue(withoutManagedFields(object), uids.get(key) === uid ? values.get(key) : undefined),
+    }
   }
 
   function store(key: string, { uid, value }: ObjectCacheEntry<T>): void {
-    // The object was recreated. Its deletion is delivered first, so that no state carries over.
+    // The UID has changed, so the object was deleted and recreated. Report the deletion first, so that listeners drop their state
+    // for the old object.
     if (values.has(key) && uids.get(key) !== uid) remove(key)
     const previous = values.get(key)
     if (value === undefined) return remove(key)
     values.set(key, value)
     uids.set(key, uid)
-    if (previous === undefined || !isDeepStrictEqual(previous, value)) changed(key, value)
+    if (previous === undefined || !isDeepStrictEqual(previous, value)) onChange(key, value)
   }
 
   function remove(key: string): void {
     if (!values.delete(key)) return
     uids.delete(key)
-    changed(key, undefined)
+    onChange(key, undefined)
   }
 
   return {

@@ -16,8 +16,8 @@ const plainCluster = [
 const plainUser = ["client-certificate", "client-certificate-data", "client-key", "client-key-data", "token"]
 
 /**
- * Loads a kubeconfig with a static token or certificates, without the slow client library. Returns undefined for any
- * other or an invalid kubeconfig, which the library then handles.
+ * Loads a kubeconfig that uses a static token or client certificate, without importing the slow Kubernetes client library.
+ * Returns undefined if the kubeconfig is invalid or needs other features. The caller then uses the library.
  */
 export function loadStaticKubeconfigLogin(file: string, contextName: string | undefined): ClusterLogin | undefined {
   const config = readObject(file)

@@ -13,8 +13,8 @@ export const deadNodeConditionReason = "TroupeNodeIsDead"
 
 const maxParallelWrites = 16
 /**
- * The delay between updating the Pods behind LoadBalancer Services and updating all other Pods. It ensures that kube-proxy sees
- * the endpoint changes of LoadBalancer Services first.
+ * How long to wait after updating the Pods of LoadBalancer Services before updating all other Pods. The delay lets kube-proxy
+ * process the endpoint changes of LoadBalancer Services first.
  */
 const headStartMs = 250
 
@@ -47,8 +47,8 @@ export function createPodReadinessWriter(
     const listed = await cluster.request({ verb: "list", path: "/api/v1/pods", resource: "pods", query, signal })
     if (!listed.ok) return toReconcileResult(listed.error)
     const pods = getListItems(listed.value)
-    // kube-proxy applies the first endpoint change at once, and later ones a second later. Pods behind LoadBalancer Services are
-    // therefore written first.
+    // Update the Pods of LoadBalancer Services first. kube-proxy applies the first endpoint change at once, but delays further
+    // changes by a second.
     const known = [...services().values()].map(({ facts }) => facts)
     const { urgent = [], others = [] } = Object.groupBy(pods, (pod) =>
       isBehindLoadBalancer(pod, known) ? "urgent" : "others",
@@ -58,13 +58,15 @@ export function createPodReadinessWriter(
     if (early.kind !== "done") return early
     const isReady = desired === "restored"
     const earlySlices = await writeEndpoints(urgent, isReady, signal)
-    // Wait even if we wrote nothing, because another controller may have just updated the Pods behind LoadBalancer Services.
+    // Give kube-proxy time to process the LoadBalancer Services' endpoints before the other Pods change. Wait even if this
+    // controller wrote nothing, because another controller may have just made the same writes.
     if (desired === "not-ready" && urgent.length > 0) await sleep(time, headStartMs, signal)
     if (desiredByNode.get(node) !== desired) return early
     const late = await writeAll(others, change, signal)
     if (late.kind !== "done") return late
     const lateSlices = await writeEndpoints(others, isReady, signal)
-    // Do not retry a permanent error, such as a missing permission. The back-off would delay the next readiness change.
+    // Do not retry a permanent error, such as a missing permission. The retry delay would also hold up the next change to the
+    // Pods' readiness.
     const failure = [earlySlices, lateSlices].find(({ kind }) => kind !== "done")
     if (failure?.kind === "failed" && failure.isPermanent)
       log.warn("cannot update EndpointSlices", { node, reason: failure.reason })
@@ -89,7 +91,7 @@ export function createPodReadinessWriter(
     for (let i = 0; i < changes.length; i += maxParallelWrites) {
       const written = await Promise.all(changes.slice(i, i + maxParallelWrites).map((update) => write(update, signal)))
       for (const response of written) {
-        // A Pod that is gone needs no condition.
+        // Ignore 404, because a deleted Pod needs no update of its `Ready` condition.
         if (!response.ok && !isNotFound(response.error)) return toReconcileResult(response.error)
       }
     }
@@ -149,7 +151,10 @@ function markNotReady(pod: JsonObject): JsonObject | undefined {
   }
 }
 
-/** Returns a true `Ready` condition, but only if Troupe marked the Pod as not ready and its containers are ready. */
+/**
+ * Returns a `Ready` condition with status True if Troupe earlier marked the Pod as not ready and the Pod's containers are ready.
+ * Otherwise returns undefined.
+ */
 function restoreReady(pod: JsonObject): JsonObject | undefined {
   if (findCondition(pod, "Ready")?.["reason"] !== deadNodeConditionReason) return undefined
   if (findCondition(pod, "ContainersReady")?.["status"] !== "True") return undefined

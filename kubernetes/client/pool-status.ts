@@ -56,8 +56,8 @@ export function createPoolStatusWriter(
       reconciler.enqueue(status.name)
     },
     /**
-     * Requeues a pool if its status in a watch event differs from the desired status. Counters above 2⁵³ are rounded in watch
-     * events, so small differences between such counters are not detected.
+     * Queues a status update for an IPAddressPool if a watch event shows a status other than the desired one. Small differences
+     * in address counts above 2⁵³ go unnoticed, because such numbers are rounded when the event is parsed.
      */
     observe(pool: JsonObject): void {
       const name = getObjectName(pool)

@@ -27,7 +27,7 @@ export async function forwardPort(
     firstError ??= String(text).trim().slice(0, 500)
     output.destroy(new Error(firstError))
   })
-  // An error before the first read must not be unhandled.
+  // Without a listener, a stream error that occurs before the caller starts reading would crash the process.
   output.on("error", () => undefined)
   const opening = new PortForward(config).portForward(namespace, pod, [port], output, errors, input).then(
     (socket) => ok(typeof socket === "function" ? socket() : socket),

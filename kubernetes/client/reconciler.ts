@@ -10,21 +10,24 @@ import { computeBackoffMs, type ClientClock } from "./time.ts"
  * So are keys that another writer keeps reverting.
  */
 export interface Reconciler {
-  /** Enqueues a key whose desired state has changed. Does not shorten a back-off after failures. */
+  /**
+   * Queues a key for reconciliation, because its desired state has changed. If the key is waiting to be retried after a failure,
+   * it still waits for the full delay.
+   */
   enqueue(key: string): void
-  /** Enqueues a key whose actual state may have changed. */
+  /** Queues a key for reconciliation, because its object in the cluster may have changed. */
   add(key: string): void
   counts(): ReconcilerCounts
-  /** Drops queued work and aborts running work. */
+  /** Empties the work queue and aborts the reconciles that are running. */
   forget(): void
   stop(): Promise<void>
 }
 
 /** The queue sizes and counters of a `Reconciler`. */
 export interface ReconcilerCounts {
-  /** Keys that are ready for a worker. */
+  /** The number of keys in the work queue that are waiting for a free worker. */
   readonly depth: number
-  /** Keys in back-off or scheduled for later. */
+  /** The number of keys that are waiting for a retry or are scheduled to be reconciled later. */
   readonly delayed: number
   readonly active: number
   readonly rounds: number
@@ -44,7 +47,7 @@ export type ReconcileResult =
   | { readonly kind: "failed"; readonly reason: string; readonly isPermanent: boolean; readonly retryAfterMs?: number }
 
 export interface ReconcilerOptions {
-  /** Names the objects in log messages, such as `statuses of pools`. */
+  /** Describes the reconciled objects in log messages, for example `statuses of pools`. */
   readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
@@ -52,20 +55,21 @@ export interface ReconcilerOptions {
   readonly time: ClientClock
 }
 
-/** The back-off state of a key. */
+/** The retry delays of one key in the work queue. */
 interface BackOffState {
   failures: number
-  /** The number of consecutive writes that only reverted another client's change. */
+  /** How many times in a row the reconciler has rewritten the object because another client had overwritten it. */
   restored: number
   lastRestoredMs: number
-  /** End of the back-off after failures. */
+  /** The time until which the next retry is delayed after a failed reconcile. */
   failedUntilMs: number
-  /** The end of the back-off that starts when another client keeps overwriting our writes. */
+  /** The time until which writes are delayed because another client keeps overwriting the object. */
   undoneUntilMs: number
 }
 
 const maxBackOffKeys = 10_000
-// How many times in a row another client's change is reverted without delay. After that, the delay doubles each time.
+// If another client keeps overwriting an object, the reconciler restores the object this many times in a row without delay. After
+// that, it waits, and the delay doubles each time.
 const freeRestores = 8
 const quietMs = 60_000
 const maxPermanentBackoffMs = 300_000
@@ -77,7 +81,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const delayed = new Map<string, { readonly atMs: number; readonly cancel: () => void }>()
   const active = new Set<string>()
   const dirty = new Set<string>()
-  /** Keys whose desired state has changed since their last write. */
+  /** The work queue keys whose desired state has changed since their object was last written. */
   const changedKeys = new Set<string>()
   const backOffs = new Map<string, BackOffState>()
   const running = new Set<Promise<void>>()

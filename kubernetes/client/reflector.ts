@@ -12,7 +12,9 @@ import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
 export interface ReflectorEvents<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
   changed(key: string, value: T | undefined): void
-  /** A complete list has been delivered. The cache is usable after the first one. */
+  /**
+   * Called after each complete list of the collection has been applied to the cache. The cache is usable after the first call.
+   */
   listed(): void
   connected(): void
   disconnected(reason: string): void
@@ -42,7 +44,10 @@ type Outcome =
   | { readonly kind: "unwatchable"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string; readonly retryAfterMs?: number }
 
-/** The number of objects per page. The API server compresses only above 128 KiB, so smaller pages cost more bytes. */
+/**
+ * The number of objects per page of a list request. Smaller pages would cause more traffic, because the API server compresses
+ * only responses above 128 KiB.
+ */
 const pageSize = 500
 /** A watch that is idle for this long is reopened. A healthy one receives a bookmark about once a minute. */
 const idleTimeoutMs = 90_000
@@ -63,10 +68,10 @@ export class Reflector<T> {
   #listedMs: number | undefined
   /** False after a continue token has expired. The next list is then requested without pagination. */
   #isPaginated = true
-  /** True if a watch has been accepted, and none has been forbidden since. */
+  /** True if the API server has accepted a watch request, and has not rejected one with 403 Forbidden since then. */
   #mayWatch = false
   #failures = 0
-  /** The callbacks of `relist` calls that wait for the next list to start. */
+  /** The callers of `relist` that are waiting for the next list request to start. */
   #waiters: readonly (() => void)[] = []
   #currentWatch: AbortController | undefined
 
@@ -84,7 +89,7 @@ export class Reflector<T> {
     return this.#cache.values
   }
 
-  /** Forces a relist. Resolves when a list that started after this call has been delivered. */
+  /** Lists the collection again. Resolves when the cache has been updated from a list request that started after this call. */
   relist(): Promise<void> {
     const listed = Promise.withResolvers<void>()
     this.#waiters = [...this.#waiters, listed.resolve]
@@ -122,7 +127,8 @@ export class Reflector<T> {
       }
       case "missing":
         on.connected()
-        // Report an empty list only the first time. If a CRD is deleted later, the watch reports the deletion of each object.
+        // Without the CRD, the collection counts as empty. Report this only if no list has succeeded yet. If the CRD was deleted
+        // later, the watch has already reported the deletion of each object.
         if (this.#listedMs === undefined) on.listed()
         on.missing()
         this.#resourceVersion = undefined
@@ -170,7 +176,9 @@ export class Reflector<T> {
     return outcome
   }
 
-  /** Lists the collection, and updates the cache after the last page. Only one page of raw objects is in memory. */
+  /**
+   * Lists the collection page by page, and updates the cache after the last page. Each page is converted at once, to save memory.
+   */
   async #list(): Promise<Outcome> {
     const entries = new Map<string, ObjectCacheEntry<T>>()
     let next: string | undefined
@@ -225,13 +233,14 @@ export class Reflector<T> {
   }
 
   #handleWatchFailure(error: ApiFailure): Outcome {
-    // Relist after an outage, because etcd may have been restored from a backup, which makes our resourceVersion meaningless.
-    // Also relist after 504, which means "Too large resource version".
+    // List again after an outage, because etcd may have been restored from a backup, which invalidates the last resourceVersion.
+    // Also list again after status 504, which the API server sends for a resourceVersion that is newer than its own.
     if (error.kind === "unreachable" || error.status === 504) this.#resourceVersion = undefined
     else if (error.status === 403) {
       // For some resources, MetalLB's RBAC roles allow `list` but not `watch`.
       if (!this.#mayWatch) return { kind: "unwatchable", reason: error.message }
-      // A starting API server denies every request until it has loaded the RBAC roles. Relist to find out if that is the cause.
+      // This watch was allowed before. A restarting API server denies every request until it has loaded the RBAC roles, so list
+      // again to find out whether the denial is temporary.
       this.#mayWatch = false
       this.#resourceVersion = undefined
     }
@@ -239,9 +248,9 @@ export class Reflector<T> {
   }
 
   /**
-   * Relists if the server's resourceVersion is lower than ours, as after etcd is restored from a backup. The watch cannot detect
-   * this, because it would just receive no events. The check runs concurrently with the watch, because it can block while etcd
-   * elects a leader.
+   * Lists the collection again if the API server's resourceVersion has gone backwards, as after etcd is restored from a backup. A
+   * watch cannot detect this case: it just receives no events. This check runs alongside the watch, because the check can block
+   * while etcd elects a leader.
    */
   async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures++) {
@@ -276,7 +285,8 @@ export class Reflector<T> {
       }
       return { kind: "ended", isHealthy: isHealthy() }
     } catch (error) {
-      // We aborted the watch or replaced its connection. It resumes at once from the last resourceVersion, so no event is lost.
+      // This client aborted the watch or replaced its connection. The watch restarts at once from the last resourceVersion, so no
+      // event is lost.
       if (watch.signal.aborted || isConnectionReplacedError(error)) return { kind: "ended", isHealthy: true }
       return this.#fail(`the watch connection to ${this.#cluster.server} broke`)
     } finally {

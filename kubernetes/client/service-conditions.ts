@@ -9,7 +9,10 @@ import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { LoadBalancerStatusWriter } from "./status-write.ts"
 import type { ClientClock } from "./time.ts"
 
-/** Reconciles individual conditions of Services. Skips a Service that is not cached or has another UID. */
+/**
+ * Creates a reconciler that writes entries of `status.conditions` on Services. It skips a Service that is not in the cache, or
+ * that was recreated with a new UID.
+ */
 export function createServiceConditionWriter(
   writer: LoadBalancerStatusWriter,
   log: ApiClientLogger,

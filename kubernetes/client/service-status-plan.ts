@@ -18,7 +18,7 @@ export interface AnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node name from the object's labels. `service` also comes from the labels. */
+  /** The node name, taken from the status object's labels. The `service` field is also taken from the labels. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -27,7 +27,7 @@ export interface AnnouncementStatusObject {
 
 export interface AnnouncementStatusWritePlan {
   readonly delete: readonly AnnouncementStatusObject[]
-  /** The existing object to keep. Undefined if a new object must be created, or if no object is needed. */
+  /** The existing status object to keep. Undefined if a new one must be created, or if the Service needs none from this node. */
   readonly keep: AnnouncementStatusObject | undefined
   readonly shouldCreate: boolean
   readonly ownerReferences: readonly unknown[] | undefined
@@ -39,14 +39,15 @@ export interface DesiredAnnouncementStatus {
   readonly nodeName: string
   readonly service: ServiceKey
   /**
-   * The interfaces (layer 2) or the peers (BGP) for the status. Undefined if this node does not announce the Service.
+   * The network interfaces (layer 2) or BGP peers through which this node announces the Service. Undefined if this node does not
+   * announce the Service.
    */
   readonly list: readonly string[] | undefined
 }
 
 /**
- * Plans the writes to the ServiceL2Status or ServiceBGPStatus objects of one Service. Each node manages only its own objects,
- * except that the node that announces in layer 2 mode also deletes the objects of other nodes.
+ * Plans the writes to the ServiceL2Status or ServiceBGPStatus objects of one Service. Each node manages only its own objects. In
+ * layer 2 mode, the announcing node also deletes the objects of other nodes.
  */
 export function planAnnouncementStatusWrites(
   desired: DesiredAnnouncementStatus,
@@ -55,7 +56,7 @@ export function planAnnouncementStatusWrites(
 ): AnnouncementStatusWritePlan {
   const { kind, nodeName, list } = desired
   const own = objects.filter(({ node }) => node === nodeName).sort((a, b) => (a.name < b.name ? -1 : 1))
-  // The node and the Service in the status are immutable, so an object with the wrong ones must be replaced.
+  // The node name and the Service name in a status object are immutable. An object that has the wrong names cannot be reused.
   const best =
     own.find(({ status }) => matches(status, desired)) ?? own.find(({ status }) => mayBecome(status, desired))
   const keep = list === undefined ? undefined : best

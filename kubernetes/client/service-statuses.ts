@@ -29,12 +29,12 @@ const kinds = {
   bgp: { resource: "servicebgpstatuses", kind: "ServiceBGPStatus", generateName: "bgp-" },
 } as const
 
-// How long the watch may take to deliver our own write. After that, the object is read directly.
+// How long to wait for the watch to report a write by this speaker. After that, the object is fetched from the API server.
 const watchLagMs = 10_000
 
 /**
- * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. To avoid duplicate writes,
- * the result of a write is used in place of the cached object until the watch delivers it.
+ * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. The informer's cache lags
+ * behind writes, so the reconciler remembers each written object until the cache catches up. This prevents duplicate writes.
  */
 export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, context: ResourceWriterContext) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
@@ -48,7 +48,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
   const serviceByName = new Map<string, ServiceKey>()
   const written = new Map<ServiceKey, Map<string, AnnouncementStatusObject & { readonly readMs: number }>>()
 
-  // UIDs of objects that we deleted and that are still cached.
+  // The UIDs of status objects that this speaker has deleted, but that are still in the informer's cache.
   const deleted = new Set<string>()
 
   async function reconcile(service: ServiceKey, signal: AbortSignal): Promise<ReconcileResult> {
@@ -68,7 +68,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
     return omitUndefined({ kind: "done", hasWritten, requeueAfterMs: written.has(service) ? watchLagMs : undefined })
   }
 
-  /** Rereads written objects that the watch has not delivered in time. */
+  /** Fetches a status object from the API server if this speaker wrote it and the watch has not reported that write in time. */
   async function refreshWritten(service: ServiceKey, signal: AbortSignal): Promise<Result<void, ApiFailure>> {
     for (const { name, readMs } of written.get(service)?.values() ?? []) {
       if (time.monotonicMs() - readMs < watchLagMs) continue
@@ -80,7 +80,10 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
     return ok(undefined)
   }
 
-  /** Returns the cached objects, overlaid with our newer writes. */
+  /**
+   * Returns the status objects of a Service. It uses the informer's cache, plus the writes and deletions by this speaker that the
+   * cache does not show yet.
+   */
   function getKnownObjects(service: ServiceKey): readonly AnnouncementStatusObject[] {
     const objects = new Map([...(objectsByService.get(service) ?? []), ...(written.get(service) ?? [])])
     return [...objects.values()].filter(({ uid }) => !deleted.has(uid))
@@ -203,7 +206,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
       (objectsByService.get(service) ?? new Map<string, AnnouncementStatusObject>()).set(name, object),
     )
     const own = written.get(service)?.get(name)
-    // Forget the result of our last write once the watch has delivered that version or a newer one.
+    // Forget the remembered copy of a written object once the watch has delivered that version or a newer one.
     if (own && (own.uid !== object.uid || isResourceVersionAtLeast(object.resourceVersion, own.resourceVersion)))
       forgetWritten(service, name)
     reconciler.add(service)
@@ -218,8 +221,8 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
     reconciler,
     desire(next: DesiredServiceStatuses): void {
       const isFirst = desired === undefined
-      // Ignore incremental updates until a full update has arrived. Otherwise the objects of all unlisted Services would be
-      // deleted.
+      // Ignore incremental updates until the first complete list of Services has arrived. Otherwise the status objects of all
+      // Services that the update does not mention would be deleted.
       if (isFirst && next.removed !== undefined) return
       const services = desired?.services ?? new Map<ServiceKey, readonly string[]>()
       desired = { nodeName: next.nodeName, services }

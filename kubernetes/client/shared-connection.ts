@@ -13,7 +13,7 @@ const suspectAfterPings = 2
 /** After this many unanswered pings, pending requests fail. An API server on a busy machine may need half a minute to reply. */
 const lostAfterPings = 4
 
-/** How often a request is repeated if the server has not processed it. */
+/** The maximum number of times that a request is sent again after the API server has refused it without processing it. */
 const maxRepeats = 3
 
 /** The HTTP/2 flow-control window. The default of 64 kB would slow down long lists. */
@@ -29,14 +29,14 @@ export class SharedHttp2Connection {
   readonly #server: URL
   readonly #tls: ClientTlsOptions
   readonly #time: ClientClock
-  /** The connection for new requests. It resolves to undefined if the server does not support HTTP/2. */
+  /** The HTTP/2 session for new requests. The promise resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
-  /** Sessions with a running health check. */
+  /** The HTTP/2 sessions for which a health check is running. */
   readonly #checking = new Set<Session>()
-  /** The latest attempt to replace an unresponsive session. New requests wait for it. */
+  /** The latest attempt to replace an unresponsive HTTP/2 session with a new one. New requests wait until the attempt ends. */
   #failover: Promise<void> | undefined
-  /** The current session, and older sessions that still have requests. */
+  /** All open HTTP/2 sessions: the current one, and older ones that still have pending requests. */
   readonly #sessions = new Set<Session>()
 
   constructor(server: URL, tls: ClientTlsOptions, time: ClientClock) {
@@ -60,8 +60,8 @@ export class SharedHttp2Connection {
   }
 
   /**
-   * Pings the server, and dials again if the answer is late. The connection is replaced only if a new TLS handshake completes
-   * while the old connection is still silent, so a server that is merely slow keeps its clients.
+   * Checks the connection with a PING, and opens a second connection if the reply is late. The new connection replaces the old
+   * one only if its TLS handshake completes before the old one receives any data. A slow server therefore causes no reconnect.
    */
   check(): void {
     for (const session of this.#sessions) {
@@ -77,7 +77,7 @@ export class SharedHttp2Connection {
     // Any received data shows that the server is alive, because a long response can delay the PING acknowledgement.
     const isAlive = () => acknowledged.aborted || session.socket.bytesRead !== bytesRead
     await sleep(this.#time, healthTimeoutMs + 2 * session.roundTripMs, acknowledged)
-    // If this process was stalled, the acknowledgement may still be unread.
+    // Let pending I/O run first. If this process was paused, the PING acknowledgement may have arrived but not been read yet.
     await setImmediate()
     if (isAlive()) return
     this.#failover = dialTls(this.#server, this.#tls, this.#time, acknowledged).then(
@@ -87,7 +87,8 @@ export class SharedHttp2Connection {
         this.retire()
         this.#current = Promise.resolve(this.#open(socket))
       },
-      // The new connection failed too. Keep the old one, which may recover. The next health check tries again.
+      // The new connection failed too. Keep the old connection, which may recover. The next health check tries to replace it
+      // again.
       () => undefined,
     )
     await this.#failover
@@ -110,7 +111,7 @@ export class SharedHttp2Connection {
     try {
       const session = await current
       if (session === undefined || session.isAcceptingRequests) return session
-      // Closes gracefully, after the last request.
+      // Close the old session gracefully. Its pending requests still complete.
       session.http.close()
     } catch (error) {
       this.#forget(current)
@@ -120,7 +121,7 @@ export class SharedHttp2Connection {
     return this.#getUsableSession()
   }
 
-  /** Drops the current connection, unless another request has already replaced it. */
+  /** Stops using the connection for new requests, unless it has already been replaced by a newer one. */
   #forget(connection: Promise<unknown>): void {
     if (this.#current === connection) this.#current = undefined
   }
@@ -151,7 +152,7 @@ class Session {
   #stopPings = () => {}
 
   constructor(origin: string, socket: TLSSocket, time: ClientClock) {
-    // This listener must run before Node's own, which would treat a truncated response as complete.
+    // Fail the open requests before Node's own `close` listener runs. That listener would treat a truncated response as complete.
     socket.once("close", () => {
       for (const stream of this.#requests) if (!stream.closed) stream.destroy(createResetError())
     })
@@ -165,13 +166,16 @@ class Session {
     session.on("error", () => undefined)
   }
 
-  /** False after a GOAWAY, or if the server may be unreachable. */
+  /** False if the server has sent an HTTP/2 GOAWAY frame or has stopped answering pings. */
   get isAcceptingRequests(): boolean {
     if (this.http.closed || this.http.destroyed) return false
     return this.#unansweredPings < suspectAfterPings
   }
 
-  /** Sends a PING unless one is pending. The returned signal aborts on the acknowledgement, or when the session closes. */
+  /**
+   * Sends an HTTP/2 PING, unless one is already pending. Returns an AbortSignal that fires when the server acknowledges the PING
+   * or the session closes.
+   */
   probe(): AbortSignal {
     if (this.http.destroyed) return AbortSignal.abort()
     if (this.#pendingProbe?.aborted === false) return this.#pendingProbe
@@ -221,7 +225,10 @@ class Session {
   }
 }
 
-/** Returns true if a request is safe to repeat, because it followed a GOAWAY or got REFUSED_STREAM (RFC 9113 §8.7). */
+/**
+ * Returns true if the server did not process the request, so that it is safe to send again. This is the case after an HTTP/2
+ * GOAWAY or REFUSED_STREAM (RFC 9113 §8.7).
+ */
 function wasNotProcessed(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException
   return code === notProcessed || code === "ERR_HTTP2_GOAWAY_SESSION" || code === "ERR_HTTP2_INVALID_SESSION"
@@ -242,7 +249,7 @@ const createResetError = (): Error => Object.assign(new Error("the connection en
 function waitForHeaders(stream: ClientHttp2Stream): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     stream.once("response", (headers) => resolve({ status: headers[":status"] ?? 0, headers, body: stream }))
-    // The listener stays, so that an unread response raises no unhandled error.
+    // Keep the error listener after the response arrives. Otherwise an error on a response that nobody reads would be unhandled.
     const fail = (error: Error) =>
       reject(stream.rstCode === constants.NGHTTP2_REFUSED_STREAM ? createRefusedError() : error)
     stream.on("error", fail)

@@ -7,8 +7,8 @@ import type { JsonObject } from "./json.ts"
 import type { ResourceWriterContext } from "./writer.ts"
 
 /**
- * Creates a writer for a speaker's report, such as a ServiceReport. The object has the name of the node. If `isUrgent` is true, a
- * slow write is sent again without waiting for its response.
+ * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
+ * the node. If `isUrgent` is true and a write is slow, a second copy of the request is sent in parallel.
  */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: ResourceCollection,

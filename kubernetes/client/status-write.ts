@@ -48,7 +48,10 @@ export function createLoadBalancerStatusWriter(
     return { kind: "written", resourceVersion: getResourceVersion(response.value) }
   }
 
-  /** Returns the result of our last write, or else the cached Service. */
+  /**
+   * Returns the newest known version of a Service: the response to our last write if the cache lags behind, or else the cached
+   * Service.
+   */
   const getNewest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? getCached(key)
 
   async function read({
@@ -65,7 +68,7 @@ export function createLoadBalancerStatusWriter(
   return {
     write,
     getNewest,
-    /** Updates only the conditions of a Service. `service` must be the result of `getNewest`. */
+    /** Updates only the status conditions of a Service. Pass the Service as returned by `getNewest`. */
     writeConditions: (
       key: ServiceKey,
       service: JsonObject,

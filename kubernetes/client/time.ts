@@ -46,9 +46,9 @@ export async function waitWithTimeout<T>(
   return Promise.race([work, timeout.promise]).finally(cancel)
 }
 
-/** Returns the delay before retry `n` (from 0): 0.25 s · 2ⁿ up to the cap, with ±20 % jitter. */
-export function computeBackoffMs(n: number, random: number, capMs = 30_000): number {
-  return Math.min(250 * 2 ** n, capMs) * (0.8 + 0.4 * random)
+/** Returns the delay before a retry. It is 0.25 s for retry 0 and doubles each time up to `capMs`, with ±20% jitter. */
+export function computeBackoffMs(retryIndex: number, random: number, capMs = 30_000): number {
+  return Math.min(250 * 2 ** retryIndex, capMs) * (0.8 + 0.4 * random)
 }
 
 /** Formats Unix milliseconds as `metav1.Time`, in whole seconds. */

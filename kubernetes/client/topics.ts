@@ -4,11 +4,13 @@ import type { EndpointSliceFacts } from "./facts/endpoints.ts"
 import type { InformerConnectionState, Informer } from "./informer.ts"
 import type { ClientClock } from "./time.ts"
 
-/** A subscribable view of watched Kubernetes objects. A subscriber gets the current state, and then every change. */
+/**
+ * A change feed for one group of watched Kubernetes objects. A subscriber first gets the current state, and then every change.
+ */
 export interface WatchTopic {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
-  /** Returns notifications that replay the current state. */
+  /** Returns the notifications that give a new subscriber the current state of the watched objects. */
   replay(): Iterable<WatchTopicNotification>
   listeners: Set<WatchTopicListener>
 }
@@ -22,7 +24,7 @@ export interface WatchTopicListener {
   onConnectionChange(): void
 }
 
-/** Creates a `WatchTopic` that sends a separate notification for each object of the informer. */
+/** Creates a `WatchTopic` that sends one notification for each changed object of the informer. */
 export function createPerObjectWatchTopic<T>(
   informer: Informer<T>,
   toNotification: (key: string, value: T | undefined) => WatchTopicNotification,
@@ -42,8 +44,8 @@ export function createPerObjectWatchTopic<T>(
 }
 
 /**
- * Creates a `WatchTopic` that notifies about each Service's endpoints, merged from all of its EndpointSlices. If `services` is
- * set, only the Services in that informer are included.
+ * Creates a `WatchTopic` for the endpoints of each Service, merged from all of the Service's
+ * EndpointSlices. If `services` is set, only the Services in that informer are included.
  */
 export function createEndpointsWatchTopic(
   informer: Informer<EndpointSliceFacts>,
@@ -52,7 +54,10 @@ export function createEndpointsWatchTopic(
   const slicesByService = new Map<ServiceKey, Set<string>>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
-  /** The Services whose endpoints were sent to subscribers. Updates follow until the Service's last EndpointSlice is deleted. */
+  /**
+   * The Services whose endpoints have been sent to subscribers. Subscribers get updates for such a Service until its last
+   * EndpointSlice is deleted.
+   */
   const published = new Set<ServiceKey>()
   const topic: WatchTopic = {
     isReady: () => informer.isListed,
@@ -113,11 +118,13 @@ export function createEndpointsWatchTopic(
   return topic
 }
 
-// Debounce time. One `kubectl apply` reaches several watches within milliseconds.
+// How long to wait for further changes before notifying subscribers. One `kubectl apply` often changes several kinds of objects
+// within milliseconds.
 const burstMs = 25
 
 /**
- * Creates a `WatchTopic` that sends the complete state after changes, debounced. It waits for the first list of every informer.
+ * Creates a `WatchTopic` that sends the complete state after each burst of changes. It sends
+ * nothing until every informer has listed its collection.
  */
 export function createSnapshotWatchTopic(
   informers: readonly Informer<unknown>[],
@@ -153,7 +160,7 @@ export function createSnapshotWatchTopic(
       },
       connection: () => notifyConnectionChange(topic),
     })
-  // The informers are shared, so they may have completed their first list already.
+  // Other subscribers use the same informers, so the informers may already have listed their collections.
   if (areAllListed()) latest = toNotification()
   return topic
 }

@@ -16,7 +16,7 @@ export function subscribeToWatchTopics(
   let isStopped = false
   let wasConnected: boolean | undefined
 
-  // A handler that throws must not end the watch for the others.
+  // Log exceptions from a handler, so that the other handlers keep receiving watch events.
   const notify: (notification: WatchTopicNotification) => void = (notification) => {
     if (isStopped) return
     try {

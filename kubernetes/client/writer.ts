@@ -32,7 +32,7 @@ export type ApiObjectResult = Result<JsonObject, ApiFailure>
 /** Sends a request as part of one reconcile, and returns the object in the response. */
 export type ApiRequestSender = (request: Omit<ApiRequest, "signal">) => Promise<ApiObjectResult>
 
-/** Describes an object whose owner is this process's Pod. `spec` is written only when the object is created. */
+/** A Kubernetes object whose owner reference points to this Pod. Its `spec` is written only when the object is created. */
 interface OwnedObject {
   readonly collection: ResourceCollection
   readonly name: string
@@ -42,7 +42,10 @@ interface OwnedObject {
   readonly writeStatus: (object: JsonObject, send: ApiRequestSender) => Promise<ApiObjectResult>
 }
 
-/** Creates the object if it is missing, repairs its labels and owner, and then writes its status. */
+/**
+ * Reconciles an object that this Pod owns. It creates the object if it is missing, corrects its labels and owner reference, and
+ * then writes its status.
+ */
 export async function reconcileOwnedObject(
   { cluster, namespace, getOwnPod }: ResourceWriterContext,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
@@ -82,7 +85,10 @@ export async function reconcileOwnedObject(
   return object.ok ? { kind: "done", hasWritten } : toReconcileResult(object.error)
 }
 
-/** Returns the fields that `reconcileOwnedObject` keeps up to date. Omits fields that change on every write. */
+/**
+ * Returns the fields of a Kubernetes object that `reconcileOwnedObject` keeps up to date. Fields that change on every write are
+ * omitted.
+ */
 export function pickReconciledFields(object: JsonObject): JsonObject {
   const { labels, ownerReferences, uid } = getObjectAt(object, "metadata")
   return { metadata: { labels, ownerReferences, uid }, status: object["status"] }

@@ -2,7 +2,10 @@ import { metallbApiGroup } from "./kind.ts"
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** The BGPPeer fields that are identical in v1beta1 and v1beta2. The timers are not, because v1beta1 cannot leave them unset. */
+/**
+ * The BGPPeer fields that are identical in v1beta1 and v1beta2. The timer fields are not listed, because they can be unset only
+ * in v1beta2.
+ */
 const shared = [
   "myASN",
   "peerASN",

@@ -19,7 +19,7 @@ export interface CrdVersionDescription {
   readonly isStorage: boolean
   readonly deprecationWarning?: string
   readonly properties: { readonly spec?: TypedSchema; readonly status?: TypedSchema }
-  /** Required top-level properties. Default none. */
+  /** The top-level fields that an object of this kind must have. By default, there are none. */
   readonly required?: readonly "spec"[]
   readonly columns: readonly PrinterColumn[]
 }

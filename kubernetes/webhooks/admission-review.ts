@@ -40,7 +40,7 @@ export function readWebhookValidationRequest(
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)
   const read = toResourceFacts(object, kind)
-  // An object that is being deleted may violate the schema. Only its name matters.
+  // Allow deleting an object that violates the schema. Only the object's name is needed to validate a deletion.
   const facts = read.ok ? read.value : { name: read.name, labels: {}, spec: {} }
   if (!read.ok && operation !== "DELETE") {
     const errors = read.error.slice(0, 10).map(({ path, rule }) => `${path} ${rule}`.trim())

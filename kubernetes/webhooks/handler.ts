@@ -59,7 +59,8 @@ export interface WebhookRequestCount {
 
 type Outcome = "allowed" | "denied" | "converted" | "bad-request" | "failed" | "busy"
 
-// The maximum number of concurrent reviews. Each one holds the listed configuration in memory.
+// The maximum number of webhook requests that are handled at once. Each admission request keeps a full copy of the existing
+// configuration in memory.
 const maxInFlight = 32
 
 /** Creates the validating webhooks for `metallb.io` objects, and the conversion webhook for BGPPeers. */

@@ -16,7 +16,7 @@ export interface WebhookValidationRequest {
 
 export type AdmissionDecision =
   | { readonly decision: "allowed"; readonly warnings: readonly string[] }
-  /** The request is denied. `text` has one of MetalLB's messages per line, first the one that MetalLB would report. */
+  /** The request is denied. `text` has one error message per line. The first line is the error that MetalLB would report. */
   | { readonly decision: "denied"; readonly text: string }
 
 /** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
@@ -29,7 +29,10 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ConfigurationListName, ...ConfigurationListName[]]
 
-/** For each kind, the lists of existing resources that its validation needs. The list of the kind itself comes first. */
+/**
+ * For each kind, the existing resources that the webhook must list to validate an object of that kind. The first entry is the
+ * kind itself.
+ */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],
@@ -39,7 +42,8 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 }
 
 /**
- * Decides an admission request if that needs no other objects. Otherwise returns the resource lists that `reviewAdmission` needs.
+ * Allows or denies an admission request at once if the answer does not depend on other objects. Otherwise returns which resources
+ * the caller must list and pass to `reviewAdmission`.
  */
 export function prepareAdmissionReview(
   { kind, operation, namespace }: WebhookValidationRequest,
@@ -52,7 +56,7 @@ export function prepareAdmissionReview(
   return operation === "DELETE" ? { review: allowed } : { needed: listsByKind[kind] }
 }
 
-/** Validates the whole configuration that would result from the request. */
+/** Allows or denies an admission request by validating the whole configuration as it would be after the change. */
 export function reviewAdmission(
   request: WebhookValidationRequest,
   existing: Partial<ConfigurationFacts>,
@@ -90,7 +94,10 @@ const emptyFacts: ConfigurationFacts = {
   namespaces: [],
 }
 
-/** Removes references to objects that may be created later: BFD profiles, Secrets and community aliases. */
+/**
+ * Returns the configuration without its references to BFD profiles, Secrets and community aliases. The webhook does not check
+ * these references, because the user may create the referenced objects later.
+ */
 function withoutForwardReferences(facts: ConfigurationFacts): ConfigurationFacts {
   return {
     ...facts,

@@ -11,7 +11,7 @@ export interface ValidatingWebhookRule {
   readonly kind: ConfigurationKind
   readonly version: "v1beta1" | "v1beta2"
   readonly resource: string
-  /** The operations for which the webhook is registered. The handler also accepts the others. */
+  /** The operations for which the API server is configured to call this webhook. The handler also accepts other operations. */
   readonly operations: readonly AdmissionOperation[]
 }
 

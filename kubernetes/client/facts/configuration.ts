@@ -13,7 +13,7 @@ import type { JsonObject } from "../json.ts"
 import type { ApiClientLogger } from "../log.ts"
 import { toResourceFacts } from "./resource.ts"
 
-/** The custom resources that make up the configuration, by their name in `ConfigurationFacts`. */
+/** Returns the API collections of MetalLB's configuration resources. The keys match the fields of `ConfigurationFacts`. */
 export const configurationCollections = (namespace: string) =>
   ({
     pools: metallbCollection(namespace, "ipaddresspools", "IPAddressPool"),

@@ -50,7 +50,10 @@ export function toServiceFacts(service: JsonObject): ServiceFacts {
   })
 }
 
-/** The field managers that do not count as another load balancer: Troupe, and MetalLB, whose binary is named `controller`. */
+/**
+ * The field managers that may own a Service's load balancer status without indicating a competing load balancer. `controller` is
+ * the name that MetalLB's controller uses.
+ */
 const ownManagers = new Set(["troupe", "controller"])
 
 const findForeignStatusWriter = ({ managedFields }: JsonObject): string | undefined =>
