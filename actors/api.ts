@@ -16,8 +16,9 @@ import type { Actor } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 
 /**
- * A Kubernetes watch event, with the full state of one object or list. After each start, the API actor sends all objects, and
- * then `synced` with the keys of all Services and Nodes. The subscriber must remove the objects that are not listed.
+ * A Kubernetes watch event, with the full state of one object or list. Whenever the watching actor starts, it sends all
+ * objects, followed by a `synced` message that lists all Services and Nodes. The subscriber must then remove cached objects
+ * that are not in that list.
  */
 export type KubernetesWatchMessage =
   | { readonly kind: "service"; readonly key: ServiceKey; readonly service: ServiceFacts | undefined }

@@ -35,7 +35,7 @@ interface ControllerState {
   /** The actor paths of the child actors that are still stopping. */
   readonly stopping: ReadonlySet<string>
   readonly waiting: readonly ActorRef<"standing by">[]
-  /** True if a `lead` message arrived while children were stopping. */
+  /** True if this controller became the leader again while its child actors were still stopping. */
   readonly shouldLeadAfterStop: boolean
 }
 

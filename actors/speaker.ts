@@ -328,12 +328,12 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
 
 const noRoutes: AdvertisedRoutesReport = { kind: "routes-report", nextHops: {}, groups: [], refused: [] }
 const emptyPeersStatus: BgpPeeringStatus = { sessions: [], bfd: [] }
-/** How long a status request waits for the `peers` actor. */
+/** How long to wait for the BGP session states from the `peers` actor when answering a status request. */
 const peersTimeoutMs = 500
 
 /**
- * Adds the state of the BGP sessions to a request and forwards it to the announcer, without blocking this actor. After
- * a time-out the sessions are left out.
+ * Adds the BGP session states to a status request and forwards it to the announcer, without blocking this actor. If the session
+ * states do not arrive in time, the request is forwarded without them.
  */
 async function forwardWithPeersStatus(
   { peers, announcer }: SpeakerState,

@@ -15,7 +15,7 @@ export interface AddressConflictDetectorConfig {
   readonly excludeInterfaces?: string
 }
 
-/** Requests a check whether a host on this node's segments uses `address`. The reply takes at most about a second. */
+/** Asks whether another device on this node's local networks already uses `address`. The reply takes at most about a second. */
 export interface DetectAddressConflictRequest {
   readonly kind: "detect"
   readonly address: Ip

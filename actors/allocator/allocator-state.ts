@@ -21,7 +21,7 @@ import { AddressReservationTracker } from "../../decisions/allocation/reservatio
 import { ConflictProbeCoordinator } from "./probe-coordinator.ts"
 import type { RetainedAddressPersister } from "./retention-sync.ts"
 
-/** The allocator's settings, and the actors that it sends to. */
+/** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
   readonly writer: ActorRef<StatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
@@ -54,7 +54,7 @@ export interface ServiceActorEntry {
   last: ServiceReconcileResult | undefined
   /** True once the Service has been reconciled. */
   hasStarted: boolean
-  /** True if the Service has changed since its last decision. */
+  /** True if the Service has changed since it was last evaluated. */
   isDirty: boolean
   /** True if the Service was deleted during its reconcile. Its actor stops afterwards. */
   isDeleted: boolean
@@ -63,7 +63,7 @@ export interface ServiceActorEntry {
 interface RunningReconcile {
   readonly key: ServiceKey
   readonly mode: ServiceReconcileRequest["mode"]
-  /** True if an address or port was released during this reconcile, so that its decision may be out of date. */
+  /** True if an address or port was released while this reconcile was running, so its result may be out of date. */
   mayHaveChanged: boolean
 }
 
@@ -79,7 +79,7 @@ export interface AllocatorState {
   readonly services: Map<ServiceKey, ServiceActorEntry>
   /** Services to requeue when an address, port or sharing key is released. */
   readonly waitingForRelease: Set<ServiceKey>
-  /** True once the initial list of all watched resources is complete. */
+  /** True once all Kubernetes watches have delivered their initial list of objects. */
   isSynced: boolean
   /** The active pools. Undefined until a configuration is valid. */
   snapshot: ReadonlyMap<string, Pool> | undefined
@@ -93,18 +93,18 @@ export interface AllocatorState {
   phase: "adopting" | "serving"
   /** The Services whose existing addresses must still be registered with the pools, in order. */
   adopting: Set<ServiceKey>
-  /** The queue of Services that wait for an allocation decision. */
+  /** The queue of Services whose address allocation must be reconciled. */
   readonly converging: ServiceReconcileQueue
   readonly reservations: AddressReservationTracker
   /**
-   * Saves the addresses that are reserved for their former Services in a ConfigMap. Undefined until the initial list is
-   * complete, and if address retention is off.
+   * Persists retained addresses, which stay reserved for their former Services, in a ConfigMap. Undefined until the watches
+   * have synced, or if address retention is off.
    */
   retentionSync: RetainedAddressPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
   /**
-   * The Services that wait because their previous address is in a pool that does not exist yet. The set exists only for a few
-   * seconds after a pool was created, when more pools may follow.
+   * The Services whose previous address belongs to no existing pool. They wait in case that pool is about to be created. The
+   * set exists only for a few seconds after any pool is created.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */
@@ -113,7 +113,7 @@ export interface AllocatorState {
   readonly stalled: Set<ServiceKey>
   running: RunningReconcile | undefined
   reconciles: number
-  /** The work queue metrics of allocation decisions. */
+  /** The work queue metrics of Service reconciles. */
   readonly deciding: WorkQueueMeter
   /** The work queue metrics of configuration changes. */
   readonly configuring: WorkQueueMeter
@@ -180,7 +180,7 @@ interface AdoptionCandidate {
   readonly last: Pick<ServiceReconcileResult, "assignment"> | undefined
 }
 
-/** Queues a Service for an allocation decision. Does nothing if the allocator does not manage the Service. */
+/** Queues a Service to have its address allocation reconciled. Does nothing if the allocator does not manage the Service. */
 export function enqueueService(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return

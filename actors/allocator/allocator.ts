@@ -85,7 +85,8 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
       state.arePoolsUp = areAllPoolsUp(state)
-      // After a restart, register the pool's addresses again. On a first start, the configuration change has already done that.
+      // A restarted pool actor has lost its allocations, so register the Services' addresses with it again. On its first start,
+      // loading the configuration has already triggered this.
       return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
@@ -146,7 +147,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
 function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
   for (const key of services) enqueueService(state, key)
-  // The Event goes to the Service that would have been assigned the address.
+  // Record the Event on the Service that would have been assigned the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
   const message = `Skipped ${address}: the host with MAC ${mac} answered a probe for it`
@@ -156,8 +157,8 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
 }
 
 /**
- * Writes the status of changed pools. Waits until all existing addresses are registered, because the counters are too
- * low before that.
+ * Writes the status of the changed IPAddressPools. Waits until the Services' existing addresses are registered with the pools,
+ * because the usage counts are too low until then.
  */
 function writePoolStatuses(state: AllocatorState, context: AllocatorContext): void {
   if (state.phase === "adopting" || !state.arePoolsUp) {

@@ -9,7 +9,10 @@ import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
 
 type State = Pick<AllocatorState, "directory" | "running">
 
-/** Caches the pools that a decision found exhausted, unless an address was released during the decision. */
+/**
+ * Remembers which pools had no free address during a Service's allocation, so that other Services skip them. Does nothing if an
+ * address may have been released in the meantime.
+ */
 export function cacheExhaustedPools(state: State, reasons: readonly AllocationReason[], mayHaveChanged: boolean): void {
   if (mayHaveChanged) return
   const { exhausted } = state.directory

@@ -37,9 +37,9 @@ import type { Context } from "../../supervision/actor.ts"
 export type PoolMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Tells the pool which of the listed addresses are reserved, replacing their earlier reservations. */
+  /** Updates which of the pool's addresses are reserved for a Service. Only the listed addresses are affected. */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
-  /** Registers addresses that a Service already has. The pool accepts this message even before `serve`. */
+  /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
   | {
       readonly kind: "adopt"
       readonly terms: AddressSharingConstraints
@@ -49,7 +49,7 @@ export type PoolMessage =
   | { readonly kind: "request"; readonly request: PoolAllocationRequest; readonly replyTo: ActorRef<PoolReply> }
   | { readonly kind: "release"; readonly key: ServiceKey }
 
-/** A pool actor's reply to `adopt` and `request`. */
+/** A pool actor's reply when it is asked to register existing addresses (`adopt`) or to allocate addresses (`request`). */
 export type PoolReply =
   | { readonly kind: "response"; readonly response: PoolAllocationResponse }
   /** The pool actor has restarted and does not yet know which addresses are free. */
@@ -58,17 +58,20 @@ export type PoolReply =
 /** A request to a Service's actor to reconcile the Service. Only one reconcile runs at a time. */
 export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
-  /** The work to do: `adopt` only registers the existing addresses, and `converge` makes a decision and applies it. */
+  /**
+   * What to do: `adopt` only registers the Service's existing addresses with the pools. `converge` is a full reconcile, which
+   * may assign or release addresses.
+   */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolActorDirectory
   readonly hints: AllocationHints
-  /** True for the Service's first reconcile, when no pool holds an address for it. */
+  /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
 }
 
-/** The active pools and their actors. The object is replaced when a pool changes or becomes exhausted. */
+/** The active address pools and their actors. A new object is created when a pool changes or runs out of addresses. */
 export interface PoolActorDirectory {
   readonly definitions: ReadonlyMap<string, Pool>
   readonly refs: ReadonlyMap<string, ActorRef<PoolMessage>>
@@ -78,10 +81,10 @@ export interface PoolActorDirectory {
 
 /** A Service actor's reply to a `ServiceReconcileRequest`. */
 export interface ServiceReconcileResult {
-  /** `retry` means that no decision was made because a pool actor was unavailable. */
+  /** `retry` means that the reconcile did not finish because a pool actor was unavailable. */
   readonly kind: "done" | "retry"
   readonly assignment: MultiPoolAddressAssignment | undefined
-  /** True if no pool holds an address for this Service other than those in `assignment`. */
+  /** True if `assignment` is known to list every address that the pools have allocated to this Service. */
   readonly isCertain: boolean
   /** True if the Service released an address, a port or a sharing key that other Services may be waiting for. */
   readonly hasReleasedAddress: boolean
@@ -92,7 +95,7 @@ export interface ServiceReconcileResult {
 export type StatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** Drops a Service's pending status write, because the watch has delivered that status or a later one. */
+  /** Forgets a Service's pending status write, because the watch already shows that status or a newer one. */
   | { readonly kind: "settled"; readonly key: ServiceKey }
   | {
       readonly kind: "pending-write"
@@ -136,7 +139,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
   /**
-   * Wakes the allocator, so that it schedules its next ConfigMap request. Sent after a request completes or a ConfigMap
+   * Prompts the allocator to schedule its next ConfigMap read or write. Sent when such a request completes or a ConfigMap
    * changes.
    */
   | { readonly kind: "wake" }
@@ -176,11 +179,13 @@ export interface AllocatorMetrics {
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /** True if the initial sync is complete, or cannot start because the configuration is invalid. */
+  /**
+   * True once all existing Services have been reconciled. Also true if that cannot start because the configuration is invalid.
+   */
   readonly isReady: boolean
 }
 
-/** The latest allocation decision for a Service. Its reasons omit the pools that were skipped. */
+/** The result of the latest address allocation for a Service. The reasons why pools were skipped are not kept. */
 export interface LatestServiceAllocation {
   readonly service: ServiceFacts
   readonly assignment: AddressAssignment | undefined

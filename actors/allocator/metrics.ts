@@ -18,8 +18,8 @@ export const toPoolStatus = (name: string, { assigned, available }: PoolAddressC
 })
 
 /**
- * Returns true if no configuration has been valid since the start. The controller must then report ready anyway,
- * because its webhook has to admit the edit that repairs the configuration.
+ * Returns true if the controller has not seen a valid configuration since it started. It must still report ready, because its
+ * admission webhook has to accept the edit that fixes the configuration.
  */
 const isWithoutConfiguration = ({ isSynced, snapshot, errors }: AllocatorState): boolean =>
   isSynced && snapshot === undefined && errors.length > 0

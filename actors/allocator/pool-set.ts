@@ -11,8 +11,8 @@ import { findAddressesInConfiguration } from "../../decisions/allocation/address
 import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
 
 /**
- * How long a Service waits for the missing pool of its previous address after another pool was created. Restoring a backup
- * creates pools one by one. Without the wait, all Services would get addresses from the first pool.
+ * After a pool is created, how long a Service waits for the pool that contains its previous address to appear too. Restoring a
+ * backup creates pools one by one. Without this wait, all Services would get new addresses from the first pool.
  */
 const poolWaitMs = 5_000
 

@@ -29,8 +29,8 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // `context.self` refers only to this run of the actor. After a restart, the pool does not get a `serve` that was sent
-    // earlier.
+    // `context.self` addresses only this instance of the pool actor. A `serve` message meant for an earlier instance therefore
+    // cannot make a restarted pool assign addresses too early.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

@@ -25,7 +25,8 @@ const validForMs = { free: 10_000, conflict: 60_000 } as const
 const maxResults = 4_096
 
 /**
- * A completed address conflict probe, with the Services that waited for it. `mac` is the MAC address of the host that answered.
+ * The result of an ARP or NDP probe that checked whether an address is in use, and the Services that waited for the result. If
+ * a device on the network answered, `mac` is its MAC address.
  */
 export interface FinishedConflictProbe {
   readonly address: Ip
@@ -46,8 +47,8 @@ export class ConflictProbeCoordinator {
   readonly #timedOut = new Set<ServiceKey>()
   readonly #results = new Map<Ip, { readonly status: AddressConflictProbeResult; readonly untilMs: number }>()
   /**
-   * The time at which each node last failed to give a conclusive probe result, on the monotonic clock. Other nodes are asked
-   * first.
+   * For each node, when its last address conflict probe was inconclusive, on the monotonic clock. Other nodes are preferred for
+   * the next probe.
    */
   readonly #inconclusiveAtMs = new Map<string, number>()
   #configuration: ConfigurationFacts | undefined
@@ -63,7 +64,10 @@ export class ConflictProbeCoordinator {
     this.#context = context
   }
 
-  /** Stores the configuration, and starts to watch the probe ConfigMap. Call it only if a pool enables probes. */
+  /**
+   * Stores the configuration, and starts watching the ConfigMap that carries address probe requests and results. Call it only
+   * if a pool enables these probes.
+   */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -83,14 +87,17 @@ export class ConflictProbeCoordinator {
   }
 
   /**
-   * Returns true once after a Service's conflict probe has timed out. The Service's next allocation then proceeds without a
-   * probe.
+   * Returns true if the Service's address conflict probe timed out, and clears that flag. The Service then gets its address
+   * without a probe.
    */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
 
-  /** Marks an address as free without probing it. Call it before a release, when a speaker may still answer for the address. */
+  /**
+   * Records an address as unused, so that it can be assigned without an ARP or NDP probe. Call it before the address is
+   * released: a speaker may still answer for the address, and a probe would mistake that for a conflict.
+   */
   exempt(address: Ip): void {
     this.#setResult(address, { kind: "free" })
   }
@@ -140,8 +147,8 @@ export class ConflictProbeCoordinator {
   }
 
   /**
-   * Removes expired probe results, and returns true if one of them was a conflict. Does nothing while probes are pending,
-   * because a long search for a free address might otherwise never end.
+   * Removes expired results of address conflict probes. Returns true if a removed result was a conflict. Does nothing while
+   * probes are pending, because a long search for a free address could otherwise probe the same addresses forever.
    */
   expire(): boolean {
     if (this.#request !== undefined || this.#waiting.size > 0) return false
@@ -156,8 +163,8 @@ export class ConflictProbeCoordinator {
   }
 
   /**
-   * Ends a probe. If `status` is undefined, no speaker could run it. All waiting Services then proceed without a probe, so that
-   * they do not time out one after another.
+   * Ends an address conflict probe. `status` is undefined if no speaker could run the probe. In that case, all waiting Services
+   * get their addresses without a probe, instead of timing out one after another.
    */
   #finish({ address }: AddressProbeRequest, status: AddressConflictProbeResult | undefined): FinishedConflictProbe {
     this.#request = undefined
@@ -208,7 +215,7 @@ export class ConflictProbeCoordinator {
 }
 
 /**
- * Returns the number of trailing bits after the longest common prefix of `address` and any of the node's addresses. A small
+ * Measures how far `address` is from the node's nearest internal IP, as the number of bits after their common prefix. A small
  * number suggests that the node is in the same subnet.
  */
 function countDistanceBits({ internalIPs }: NodeFacts, address: Ip): number {

@@ -27,8 +27,8 @@ const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /**
- * Queues the Services that the `changed` pools may affect. Each is first queued to register its existing addresses with the
- * pools, and then for a new allocation decision.
+ * Requeues the Services that the `changed` pools may affect. The Services first register their existing addresses with the
+ * pools, and are then reconciled.
  */
 export function startAllocatorResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
@@ -66,11 +66,12 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   if (state.phase === "adopting") {
     const [key] = state.adopting
     if (key !== undefined) return startReconcile(state, key, "adopt", context)
-    // Assign nothing yet if a Service's actor crashed before it registered its existing addresses with the pools.
+    // Do not assign new addresses yet if a Service's actor crashed before registering its existing addresses with the pools.
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Queue the Services again. Their order depends on their retained addresses, which may have been loaded in the meantime.
+    // Requeue the Services to sort them again. The order depends on the addresses retained for them, which may have been loaded
+    // only now.
     for (const key of Array.from(state.converging)) enqueueService(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -102,16 +103,16 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
   }
 }
 
-/**
- * Marks a Service's current addresses as free of conflicts. If the Service releases them, they can be reassigned without a
- * probe.
- */
+/** Lets the Service's current addresses be reassigned without an ARP or NDP conflict probe, in case the Service releases them. */
 export function exemptFromConflictProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)
 }
 
-/** Sends changed address reservations to the pools, and returns the retention and probe inputs for a Service's allocation. */
+/**
+ * Prepares the address allocation for a Service. Sends changed address reservations to the pools, and returns what the
+ * allocation needs to know about retained addresses and conflict probes.
+ */
 function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, context: AllocatorContext): AllocationHints {
   const { reservations, probes } = state
   const { facts } = entry
@@ -179,7 +180,7 @@ export function onServiceReconciled(
     state.waitingForRelease.add(key)
     if (mayHaveChanged) enqueueService(state, key)
   } else state.waitingForRelease.delete(key)
-  // If registering existing addresses failed, no retry is needed here. The pool's restart queues the Service again.
+  // Retry only full reconciles. If registering existing addresses failed, the Service is requeued when the pool actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
     state.stalled.add(key)
     context.timers.set("retry", retryMs, { kind: "retry" })
@@ -209,7 +210,7 @@ function withoutSkippedPools(verdict: AllocationVerdict | undefined): Allocation
   return verdict && { ...verdict, reasons: verdict.reasons.filter(({ kind }) => kind !== "pool-skipped") }
 }
 
-/** Queues the Services that wait for a free address again. `pool` is the pool that released an address, if known. */
+/** Requeues the Services that are waiting for a free address. `pool` is the pool in which an address was released, if known. */
 export function onAddressReleased(state: AllocatorState, pool?: string): void {
   invalidateExhaustedPools(state, pool)
   for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)

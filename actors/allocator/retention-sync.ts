@@ -14,7 +14,7 @@ import type { AllocatorContext } from "./messages.ts"
  */
 const batchMs = 1_000
 const bytesPerMs = 30
-/** Interval of the expiry check, and the upper limit of the retry delay. */
+/** The interval at which retained addresses are checked for expiry. It is also the longest delay before a retry. */
 const idleMs = 30_000
 /** The number of failed ConfigMap reads after which allocation starts without knowing the retained addresses. */
 const maxInitialReads = 3
@@ -39,8 +39,8 @@ export class RetainedAddressPersister {
   #isStale = true
   #canWrite = false
   /**
-   * The ConfigMap's resource version from the latest watch event, or "" if it was deleted. Undefined once `schedule` has read
-   * it.
+   * The ConfigMap's `resourceVersion` from a watch event that `schedule` has not handled yet. It is "" if the ConfigMap was
+   * deleted, and undefined if there is no such event.
    */
   #watchedVersion: string | undefined
   #savedRevision = -1
@@ -65,8 +65,8 @@ export class RetainedAddressPersister {
   }
 
   /**
-   * Schedules the next read or write of the ConfigMap. Call it after every allocator message. Pass `canWrite` as true once all
-   * existing Services have been reconciled.
+   * Schedules the next read or write of the ConfigMap of retained addresses. Call it after every allocator message. `canWrite`
+   * must be false until all existing Services have been reconciled.
    */
   schedule(canWrite: boolean): void {
     this.#canWrite = canWrite
@@ -120,7 +120,8 @@ export class RetainedAddressPersister {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // If the ConfigMap is damaged, treat its missing records as lost and not as deleted, so that the merge keeps them.
+    // Records that are missing from a damaged ConfigMap were lost, not deleted on purpose. Leave them out of the merge base, so
+    // that the three-way merge keeps the copies in memory.
     const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )

@@ -51,11 +51,11 @@ export interface ServiceAllocationConfig {
 }
 
 interface ServiceState extends ServiceAllocationConfig {
-  /** The addresses that the pools have granted. */
+  /** The addresses that the pools have allocated to this Service. */
   readonly assignment: MultiPoolAddressAssignment | undefined
   /**
-   * True if `assignment` is known to be complete. After a restart or an unanswered request, any pool may hold an
-   * address for this Service.
+   * True if `assignment` is known to list every address allocated to this Service. It is false after a restart or an unanswered
+   * request, when any pool may have allocated an address to the Service.
    */
   readonly isCertain: boolean
   /** True if the status writer may have a pending write for this Service. */
@@ -86,7 +86,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
   },
 }
 
-/** Returns the Service's pending status write, unless the watched Service (`facts`) already reflects it. */
+/** Asks the status writer for a write to this Service that the watch has not shown yet. Returns undefined if there is none. */
 async function fetchPendingWrite(
   state: ServiceState,
   facts: ServiceFacts,
@@ -141,7 +141,8 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses that it can keep. It gets new ones after all existing addresses are registered with the pools.
+    // The Service has no addresses that it can keep. It gets new ones later, once the other Services have registered theirs
+    // with the pools.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -164,14 +165,14 @@ async function adopt(
   return [next, toResult("done", next)]
 }
 
-/** Reads the assignment from a Service's status. Returns undefined if there is no valid one. */
+/** Reads the assigned addresses from a Service's status. Returns undefined if the status has no valid assignment. */
 export function readAddressAssignment(service: ServiceFacts): AddressAssignment | undefined {
   const ingress = getIngressIps(service)
   if (service.type !== "LoadBalancer" || !getIpFamilyOrDualStack(ingress).ok) return undefined
   return { terms: getAddressSharingConstraints(service), addresses: ingress.flatMap((ip) => parseIp(ip) ?? []) }
 }
 
-/** Decides a Service's addresses, sends the necessary requests to the pool actors, and applies the result. */
+/** Chooses the addresses for a Service, requests them from the pool actors, and applies the result. */
 async function decideAndApply(
   state: ServiceState,
   observed: ObservedService,
@@ -201,8 +202,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns a "pool exhausted" response without asking the pool, if the pool is known to be full. Returns undefined if this
- * Service may hold an address in that pool, because it could have just released it.
+ * Returns a "pool exhausted" response if the pool is known to be full, which saves a request. Returns undefined if the pool may
+ * have allocated an address to this Service, because the Service could have just released that address.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -213,7 +214,10 @@ const findCachedResponse = (
     ? findCachedPoolRefusal(exhausted, request)
     : undefined
 
-/** Returns true if a reconcile may have released an address. If the earlier assignment was uncertain, a release is assumed. */
+/**
+ * Returns true if a reconcile may have released an address. If the Service's earlier addresses were not fully known, it assumes
+ * that one was released.
+ */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || releasesAddress(before.assignment, current.assignment)
 
@@ -254,8 +258,8 @@ function replaceAssignment(
 }
 
 /**
- * Returns the field manager of another program that replaced the assigned addresses in the Service's status. Returns "" if the
- * addresses were removed, and undefined if they were not overwritten.
+ * Detects whether another program overwrote the addresses in the Service's status, and returns that program's field manager
+ * name. Returns "" if the addresses were removed, and undefined if they are intact.
  */
 function findOverwriter({ assignment }: ServiceState, { facts, pendingWrite }: ObservedService): string | undefined {
   if (assignment === undefined || pendingWrite !== undefined || facts.type !== "LoadBalancer") return undefined

@@ -28,15 +28,15 @@ type Message =
 /** The state of one Service's status write. */
 interface Entry extends PendingStatusWrite {
   /**
-   * The resource version that the write uses as its precondition. It comes from the watch or, if newer, from this actor's last
-   * write.
+   * The `resourceVersion` that the Service must still have for the write to succeed. It comes from the watch, or from this
+   * actor's last write if that is newer.
    */
   readonly resourceVersion: string
   /** The phase of the write. It is `delayed` after a failure, until the back-off ends or the Service changes. */
   readonly phase: "ready" | "in-flight" | "delayed" | "written"
   /** The newest desired status that arrived while a write was running. It is written next. */
   readonly next?: { readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
-  /** True if the write is no longer needed. This entry is then removed when the running API request completes. */
+  /** True if this status write is no longer needed. Its entry is removed when the API request in flight completes. */
   readonly isSettled: boolean
   readonly failures: number
 }
@@ -124,7 +124,7 @@ function setDesired(state: WriterState, service: ServiceFacts, desired: DesiredS
   const isStale = entry.basedOn.includes(service.resourceVersion)
   if (isStale && isDeepStrictEqual(entry.next?.desired ?? entry.desired, desired)) entries.set(service.key, current)
   else if (entry.phase === "in-flight") entries.set(service.key, { ...current, next: { service, desired } })
-  // The last write failed and the Service has not changed since, so keep waiting for the back-off to end.
+  // The last write failed and the Service has not changed since, so keep waiting for the retry back-off to end.
   else if (isStale && entry.phase === "delayed") entries.set(service.key, { ...current, desired })
   else makeReady(state, service.key, updateEntry(current, service, desired))
 }
@@ -141,7 +141,10 @@ const createEntry = (service: ServiceFacts, desired: DesiredServiceStatus): Entr
   failures: 0,
 })
 
-/** Replaces the desired status. If the watch has not delivered the last write yet, keeps the resource version of that write. */
+/**
+ * Replaces the status that is to be written for a Service. If the watch has not yet delivered the previous write, the next
+ * write uses the `resourceVersion` that the previous one returned.
+ */
 function updateEntry(entry: Entry, service: ServiceFacts, desired: DesiredServiceStatus): Entry {
   if (!entry.basedOn.includes(service.resourceVersion)) return createEntry(service, desired)
   const basedOn = [...new Set([...entry.basedOn, entry.resourceVersion])]

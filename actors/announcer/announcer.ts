@@ -100,7 +100,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
     joinWhenReady(state, context)
     if (!isSame(getAnnouncerPublishInputs(before), getAnnouncerPublishInputs(state))) {
       state.pending.isDirty = true
-      // If the cluster view changed, Services are decided again first, and publishing is scheduled after that.
+      // If the cluster state changed, the Services are re-evaluated first, and that step schedules the publishing.
       if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
     }
   }
@@ -222,7 +222,8 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (onAnnouncedServiceActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
-      // Publish now only if no decision was requested. Otherwise the replies schedule the publishing.
+      // If Services are being re-evaluated, their results trigger the publishing of addresses and routes. Otherwise schedule it
+      // now.
       if (!evaluateQueuedServices(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
@@ -268,7 +269,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
 
 const canDecide = ({ facts, view }: AnnouncerState): boolean => facts.isSynced && view !== undefined
 
-/** Handles the end of the API server's initial list. Removes cached objects that the list did not contain. */
+/** Runs when the Kubernetes watches have synced. Removes cached objects that no longer exist in the API server. */
 function onSynced(
   state: AnnouncerState,
   listed: KubernetesWatchMessage & { kind: "synced" },
@@ -277,7 +278,7 @@ function onSynced(
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
   state.facts = pruneDeletedObjects(state.facts, listed)
-  // If speaker Pods are not watched, no list of them has arrived. Use an empty list.
+  // If speaker Pods are not watched, their addresses never arrive, so continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
   queueAllAnnouncementDecisions(state, context)
@@ -314,8 +315,8 @@ function onSpeakerPods(
 }
 
 /**
- * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. It must be able to announce
- * at once, because other speakers stop announcing an address as soon as its rightful leader joins.
+ * Joins the gossip cluster once this speaker has listed all Services and has a valid configuration. Joining earlier would drop
+ * traffic: as soon as this node joins, other speakers stop announcing the addresses for which it wins the election.
  */
 function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, members } = state

@@ -30,7 +30,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
         isEmptyOrMatchesAny(peer.nodeSelectors, labels),
     )
-  /** A cache of the advertising nodes. Services with the same pool and the same advertisements share an entry. */
+  /** Caches the nodes that advertise a Service by BGP. Services with the same pool and BGPAdvertisements share an entry. */
   const cache = new Map<string, ReadonlySet<string>>()
   return (service, endpoints, poolName) => {
     const advertisements = poolName

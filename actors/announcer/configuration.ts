@@ -50,8 +50,8 @@ export type ConfigurationVerdict =
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
   | { readonly kind: "invalid"; readonly errors: readonly ValidationError[] }
   /**
-   * The configuration is valid but refused, because an announced Service would lose its pool. It is tried again when
-   * announcements change.
+   * The configuration is valid but is not applied, because a Service that this node announces would lose its pool. The speaker
+   * tries again when its announcements change.
    */
   | { readonly kind: "refused"; readonly service: ServiceKey }
 

@@ -40,7 +40,10 @@ export interface DrainedService {
    * - `unannounced`: no other node can announce the Service.
    */
   readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
-  /** The node that answers ARP and NDP after the drain. Absent if there is none, and for BGP. */
+  /**
+   * The node that answers ARP and NDP for the Service after the drain. Absent if there is no such node, or if the protocol is
+   * BGP.
+   */
   readonly to?: string
   /** True if no other node can announce the Service. */
   readonly isOnlyCandidate: boolean

@@ -18,7 +18,8 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
-  // Look up the speakers that do not support drains. `view` lists them only during a drain, but a prediction needs them too.
+  // Predicting the effect of a drain requires the list of speakers that do not support drains. `view` has that list only during
+  // a real drain, so compute it here.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined

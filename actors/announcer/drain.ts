@@ -21,13 +21,16 @@ import type { AnnouncementDecisionResult } from "./service.ts"
 export interface DrainState {
   /** True if `troupe drain` drained this node. */
   readonly isDrained: boolean
-  /** True once this node's gossip metadata shows the drain. */
+  /** True once this node has told the other speakers, through its gossip metadata, that it is drained. */
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
-  /** The Services that need a new decision before the drain is published. Undefined if no drain is waiting to be published. */
+  /**
+   * The Services that must be re-evaluated before this node tells other speakers that it is drained. Undefined if no such
+   * update is pending.
+   */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The actor that waits for the `ShutdownHandOverPlan`, if any. */
+  /** The actor to which the summary of address hand-overs is sent during a shutdown, if any. */
   readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
   /**
    * The time at which each address started to move to another node. An entry is removed when the layer 2 thread reports the
@@ -52,11 +55,17 @@ export const createDrainState = (): DrainState => ({
   handOvers: { confirmed: 0, timeout: 0 },
 })
 
-/** Returns the Services that need a new decision before a drain is published: all whose actor has started. */
+/**
+ * Returns the Services to re-evaluate before this node tells other speakers that it is drained. These are all Services whose
+ * actor has started.
+ */
 export const listServicesToDecideForDrain = (records: AnnouncerServiceRecords, canDecide: boolean): Set<ServiceKey> =>
   new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
-/** Removes a Service from those that the drain waits for, if the Service was decided with the current drain state. */
+/**
+ * Records that a Service has been re-evaluated for a drain or shutdown of this node. An evaluation that used an outdated drain
+ * state does not count.
+ */
 export function markServiceDecidedForDrain(
   { waitingFor, isLeaving, isDrained }: DrainState,
   { key, input: { view } }: AnnouncementDecisionResult,

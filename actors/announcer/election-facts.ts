@@ -33,9 +33,9 @@ export interface SpreadElectionState {
 export const initialSpreadElectionState: SpreadElectionState = { entries: [], spread: emptySpreadPolicyAssignment }
 
 /**
- * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Policies are active only if all live
- * speakers support them, because any other speaker would elect a different leader. Returns undefined if no L2Advertisement sets
- * a policy.
+ * Collects the inputs of the layer 2 election policies, such as `sticky` and `spread`. Returns undefined if no L2Advertisement
+ * sets a policy. Policies apply only if all live speakers support them, because speakers would otherwise elect different
+ * leaders.
  */
 export function collectElectionFacts(
   config: AnnouncerConfig,

@@ -29,13 +29,16 @@ import { type AnnouncementDecisionResult, announcedServiceActor } from "./servic
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
-/** Builds the cluster state that all announcement decisions use. Returns undefined without a valid configuration. */
+/**
+ * Builds the snapshot of nodes, speakers and configuration against which all Services are evaluated. Returns undefined if there
+ * is no valid configuration.
+ */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
   if (snapshot === undefined) return undefined
   const { drained, withoutDrainSupport } = findDrainedNodes(drain, members, config.nodeName)
-  // List the speakers that do not support drains only while some node is being drained.
+  // Speakers without drain support matter only while a node is being drained, so list them only then.
   const isRelevant = drained !== undefined || facts.nodes.values().some(hasDrainingTaint)
   const isMetallbSpeaker = (member: GossipMember) =>
     member.name !== config.nodeName && member.nodeMeta === undefined && isLiveGossipMember(member)
@@ -87,7 +90,10 @@ function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): Readonl
   return new Set(facts.nodes.values().flatMap(({ name, labels }) => (isEmptyOrMatchesAny(all, labels) ? [] : [name])))
 }
 
-/** Rebuilds the cluster state that announcement decisions use, and queues the Services that the changes affect. */
+/**
+ * Rebuilds the snapshot of nodes, speakers and configuration against which Services are evaluated. Requeues the Services that
+ * the changes affect.
+ */
 export function refreshClusterView(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const before = state.view
   const view = buildView(state)
@@ -95,8 +101,8 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Schedule an evaluation even if no Service is affected. The `spread` assignment or the layer 2 and BGP settings may have
-  // changed.
+  // Schedule an evaluation even if no Service is affected. The layer 2 or BGP settings may have changed, or the election policy
+  // `spread` may now distribute the addresses differently.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -104,8 +110,8 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   const { facts, pending } = state
   const change = compareClusterViews(before, view)
   if (change === "all") return queueAll(state)
-  // The `reports` actor needs the number of nodes that advertise each Service. That number also changes with the BGPPeers' node
-  // selectors, even if no decision changes.
+  // The `reports` actor needs to know how many nodes advertise each Service. A change to a BGPPeer's node selector can change
+  // that number without affecting this node's announcements.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -114,7 +120,7 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
     const { decided, requested } = record
     if (decided?.announcement?.bgp !== undefined && decided.leader === undefined) pending.reports.add(key)
     if (change === undefined || pending.due.has(key)) continue
-    // Also queue a Service whose decision is still running, because that decision uses the previous cluster state.
+    // Also requeue a Service that is being evaluated right now, because that evaluation uses the outdated cluster state.
     if (
       decided === undefined ||
       requested !== undefined ||
@@ -137,13 +143,13 @@ function logElection(
   })
 }
 
-/** Queues all Services for a new announcement decision. */
+/** Queues all Services to re-evaluate whether this node announces them. */
 export function queueAllAnnouncementDecisions(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   state.pending.isDirty = true
   if (scheduleEvaluation(state, context)) queueAll(state)
 }
 
-/** Queues a Service for a new announcement decision, because the Service or its endpoints changed. */
+/** Queues a Service to re-evaluate whether this node announces it, after the Service or its endpoints changed. */
 export function queueAnnouncementDecision(
   state: AnnouncerState,
   key: ServiceKey,
@@ -168,8 +174,8 @@ function queue({ pending }: AnnouncerState, key: ServiceKey): void {
 }
 
 /**
- * Schedules the evaluation of queued Services after the messages that are already in the mailbox. Returns false until the
- * initial list is complete and a configuration is valid.
+ * Schedules the evaluation of the queued Services, to run after the messages already in the mailbox. Returns false if the
+ * speaker is not ready, because its watches have not synced or it has no valid configuration.
  */
 function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   if (!facts.isSynced || view === undefined) return false
@@ -189,7 +195,10 @@ export function evaluateQueuedServices(state: AnnouncerState, context: Context<A
   return requestCount > 0
 }
 
-/** Recomputes the joint election of Services that share an address, and queues each Service whose result changed. */
+/**
+ * Services that share an address elect one leader together. Repeats that election, and requeues the Services whose result
+ * changed.
+ */
 function renewSharing(state: AnnouncerState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
@@ -222,8 +231,8 @@ function renewSpread(state: AnnouncerState): void {
 }
 
 /**
- * Asks a Service's actor for an announcement decision. Returns false if it cannot decide yet, for example before it has
- * started.
+ * Asks a Service's actor to evaluate whether this node announces the Service. Returns false if the request cannot be sent yet,
+ * for example because the actor has not started.
  */
 function requestDecision(
   { facts, view, pending }: AnnouncerState,
@@ -267,12 +276,15 @@ export function onServiceChanged(
   queueAnnouncementDecision(state, key, context)
 }
 
-/** If a Service's actor starts more often than this without deciding, the announcer publishes the other Services without it. */
+/**
+ * The announcer stops waiting for a Service whose actor has started more often than this without returning a result. It then
+ * publishes the other Services.
+ */
 const maxBlockingStarts = 3
 
 /**
- * Queues a Service for a decision after its actor has started. Returns true if the actor has crashed so often that the
- * announcer now publishes the other Services without waiting for this one.
+ * Queues a Service for evaluation after its actor has started. Returns true if the actor has crashed so often that the
+ * announcer stops waiting for it and publishes the other Services.
  */
 export function onAnnouncedServiceActorStarted(
   state: AnnouncerState,
@@ -282,7 +294,7 @@ export function onAnnouncedServiceActorStarted(
   const record = state.facts.records.get(key)
   if (record === undefined) return false
   record.starts++
-  // Queue the Service instead of deciding it now, because the election policy `spread` must first assign its address to a node.
+  // Queue the Service instead of evaluating it now. The election policy `spread` must first choose a node for its address.
   queueAnnouncementDecision(state, key, context)
   return record.starts > maxBlockingStarts && state.pending.undecided.delete(key)
 }

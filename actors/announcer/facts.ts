@@ -11,11 +11,11 @@ import type { ServiceAnnouncement } from "../../decisions/announcement/transitio
 import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
 import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
 
-/** The announcer's cache of Services, endpoints and Nodes, with the newest decision for each Service. */
+/** The announcer's cache of Services, endpoints and Nodes. It also records whether and how this node announces each Service. */
 export interface AnnouncerFacts {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: AnnouncerServiceRecords
-  /** An index of `records` by the addresses in each Service's status and last decision. */
+  /** Finds the Services in `records` by IP address. It covers the addresses in a Service's status and in its last evaluation. */
   readonly byAddress: NamesByKeyIndex<Ip>
   /** An index of `records` by the prefixes that each Service advertises. */
   readonly byPrefix: NamesByKeyIndex<string>
@@ -24,12 +24,12 @@ export interface AnnouncerFacts {
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
   /**
-   * The Services whose endpoints the watch has delivered since it last started. The endpoints of all other Services are removed
-   * when the initial list is complete.
+   * The Services whose endpoints have arrived since the watch last started. When the watch has synced, the cached endpoints of
+   * all other Services are removed.
    */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
-  /** True once the initial list from the API server is complete. */
+  /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly isSynced: boolean
   /** The last reported state of the connection to the API server. */
   readonly connection: Omit<KubernetesWatchMessage & { kind: "connection" }, "kind"> | undefined
@@ -45,9 +45,9 @@ export interface AnnouncerServiceRecord {
   readonly actor: ActorRef<AnnouncementDecisionRequest>
   /** How often the Service's actor has started. */
   starts: number
-  /** The newest decision for the Service. It is kept while the Service's actor restarts. */
+  /** The latest result of evaluating whether this node announces the Service. It survives a restart of the Service's actor. */
   decided: AnnouncementOutcome | undefined
-  /** The inputs of the latest decision request to the Service's actor. Undefined once the actor has replied. */
+  /** The inputs with which the Service's actor is currently evaluating the Service. Undefined once the actor has replied. */
   requested: AnnouncementDecisionInput | undefined
   /** The valid addresses in the Service's status. */
   ips: readonly Ip[]
@@ -90,7 +90,7 @@ export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFac
   return { ...facts, nodes }
 }
 
-/** Removes the Nodes and endpoints that the API server's initial list did not contain, and sets `isSynced`. */
+/** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedObjects(
   facts: AnnouncerFacts,
   received: KubernetesWatchMessage & { kind: "synced" },
@@ -116,7 +116,7 @@ export function updateAnnouncerServiceRecord(
   byPrefix.update(key, oldPrefixes, listAdvertisedPrefixes(record.decided))
 }
 
-/** Returns the prefixes that a decision advertises by BGP. */
+/** Returns the prefixes that this node advertises by BGP for a Service. */
 export const listAdvertisedPrefixes = (outcome: AnnouncementOutcome | undefined): readonly string[] =>
   outcome?.announcement?.bgp?.routes.map(({ prefix }) => prefix) ?? []
 

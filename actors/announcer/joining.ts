@@ -14,8 +14,8 @@ interface JoinState {
 const maxNamed = 5
 
 /**
- * Describes what this speaker needs before it can join all other speakers in gossip, as text to follow "waiting for". Returns
- * undefined if it has joined, or if gossip is off.
+ * Describes what this speaker is waiting for before it can join the other speakers in gossip. The text completes the phrase
+ * "waiting for …". Returns undefined if the speaker has joined, or if gossip is off.
  */
 export function describeGossipJoinBlocker({ config, facts, configuration, members }: JoinState): string | undefined {
   const { speakerAddresses, membership } = members

@@ -22,13 +22,13 @@ export interface Layer2TableState {
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
   /**
-   * The time at which this node recently took over each address. It covers the delay until the layer 2 thread's next report.
-   * Mutated in place.
+   * The time at which this node took over each address from a failed node. An entry is needed only until the layer 2 thread's
+   * next report shows the take-over. Mutated in place.
    */
   readonly taken: Map<Ip, number>
   /**
-   * The time at which this node recently yielded each address to another host. It covers the delay until the layer 2 thread's
-   * next report. Mutated in place.
+   * The time at which this node gave up each address because another device answered for it. An entry is needed only until the
+   * layer 2 thread's next report shows the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -41,14 +41,18 @@ export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2
   yielded: new Map(),
 })
 
-/** How long the announcer remembers that an address was taken over or yielded. By then the layer 2 thread's report shows it. */
+/**
+ * How long the announcer remembers that this node took over or gave up an address. After this time, the layer 2 thread's
+ * periodic report includes the change.
+ */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
   nowMs - (atMs ?? Number.NEGATIVE_INFINITY) < reportWithinMs
 
 /**
- * Stores the layer 2 thread's periodic report. Forgets take-overs and yields of addresses that are older than `reportWithinMs`.
+ * Stores the layer 2 thread's periodic report. Also forgets which addresses this node took over or gave up more than
+ * `reportWithinMs` ago.
  */
 export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report, nowMs: number): Layer2TableState {
   const keepRecent = (times: ReadonlyMap<Ip, number>) => new Map([...times].filter(([, atMs]) => isRecent(atMs, nowMs)))
@@ -61,8 +65,8 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
 }
 
 /**
- * Records that this node took over an address or yielded it to another host. The layer 2 thread's periodic report shows the
- * change only up to one second later.
+ * Records that this node took an address over, or gave it up to another device. The layer 2 thread's periodic report can take
+ * up to one second to show the change.
  */
 export function recordAddressOwnershipChange(
   { taken, yielded }: Layer2TableState,
@@ -77,7 +81,10 @@ export function recordAddressOwnershipChange(
   to.set(ip, nowMs)
 }
 
-/** Returns two functions that test whether this node has just taken an address over, or has yielded it to another host. */
+/**
+ * Returns two predicates for an address: whether this node has just taken it over from a failed node, and whether this node has
+ * stopped announcing it because another device answers for it.
+ */
 export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
   return {
@@ -90,7 +97,10 @@ export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2T
 export interface Layer2TableFacts {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
-  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
+  /**
+   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
+   * in the witness, the external store that detects split brains.
+   */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>
@@ -99,8 +109,9 @@ export interface Layer2TableFacts {
 }
 
 /**
- * Returns the layer 2 table entry of an address, or undefined if this node neither announces it, stands by for it nor hands it
- * over. A shared address is announced on the interfaces of all its Services.
+ * Builds the entry for an address in the layer 2 thread's table. An address has an entry if this node announces it, is a
+ * standby for it, or is handing it over to another node. Otherwise the result is undefined. A shared address is announced on
+ * the interfaces of all its Services.
  */
 export function buildLayer2TableEntry(
   ip: Ip,
@@ -132,7 +143,8 @@ export function buildLayer2TableEntry(
       interfacesOf: failoverRank.interfacesOf,
     })
   }
-  // Without an entry, the layer 2 thread stops answering at once. Keep an entry only while another node is taking over.
+  // The layer 2 thread stops answering ARP and NDP as soon as an address leaves its table. Keep the address in the table only
+  // while another node is taking it over.
   if (
     before === undefined ||
     (before.role === "standby" && !handingOver.has(ip)) ||
@@ -144,7 +156,7 @@ export function buildLayer2TableEntry(
     : undefined
 }
 
-/** Returns the part of the layer 2 address table that applies to all addresses: the fail-over and conflict settings. */
+/** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
 export function buildLayer2TableHeader(
   config: AnnouncerConfig,
   byName: KnownGossipMembers["byName"],

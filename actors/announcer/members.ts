@@ -21,15 +21,15 @@ export interface KnownGossipMembers {
 }
 
 /**
- * The member list that elections use. After a start, gossip knows only this node, which would then lead every address.
- * So elections keep the previous list until gossip has found all speaker Pods, or until a time-out.
+ * The gossip member list that layer 2 elections use. Right after it starts, gossip knows only this node, which would win every
+ * election. So elections keep using the previous list until gossip has found all speaker Pods or a timeout expires.
  */
 export interface GossipMembership {
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: ReadonlySet<string> | "unknown"
   /** The newest member list from gossip, even if elections do not use it yet. Undefined until gossip reports after its start. */
   readonly received?: readonly GossipMember[]
-  /** True once elections no longer wait for a complete gossip member list after a start. */
+  /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly isSettled: boolean
 }
 
@@ -50,8 +50,8 @@ export const restartGossipMembershipWait = ({ speakers }: GossipMembership): Gos
 })
 
 /**
- * Stores a gossip member list. Elections start to use it once it includes all speakers or the start-up wait is over.
- * `speakerAddresses` is undefined until the speaker Pods are listed.
+ * Stores a gossip member list. Layer 2 elections use the list once it includes all speakers, or once the speaker has stopped
+ * waiting for them. `speakerAddresses` is undefined until the speaker Pods have been listed.
  */
 export function receiveGossipMembers(
   membership: GossipMembership,
@@ -63,7 +63,7 @@ export function receiveGossipMembers(
   return acceptGossipMembers({ ...membership, received })
 }
 
-/** Makes elections use the latest gossip member list, and ends the start-up wait for a complete list. */
+/** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
 export function acceptGossipMembers({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
@@ -141,8 +141,9 @@ export function decideFastFailoverState(
 }
 
 /**
- * Stores the gossip membership and, once the start-up wait is over, rebuilds `byName` from it. A member that gossip has dropped
- * stays in `byName` as dead while its Node exists. An unchanged `byName` remains the same object.
+ * Stores the latest gossip member list. Once the speaker has stopped waiting for members at start-up, it also rebuilds the
+ * `byName` index. A member that gossip has forgotten stays in the index as dead while its Node exists. If nothing changed, the
+ * same index object is reused.
  */
 export function withGossipMembership(
   members: KnownGossipMembers,
@@ -171,8 +172,8 @@ export function withGossipMembership(
 }
 
 /**
- * Returns a dead gossip member for each node that has a speaker Pod. A speaker that never joined this gossip cluster is then
- * still recognized as a speaker, and its announcements are not reported as address conflicts.
+ * Builds a placeholder gossip member, in the state dead, for each node that has a speaker Pod. This way, ARP and NDP
+ * announcements from a speaker that never joined gossip are not mistaken for address conflicts.
  */
 function buildMembersFromPods(
   nodes: ReadonlyMap<string, NodeFacts>,

@@ -39,8 +39,8 @@ export type AnnouncerCommand =
   /** Restores the last valid configuration after a restart of the announcer. It stays active if the current one is invalid. */
   | { readonly kind: "last-valid"; readonly snapshot: ConfigurationSnapshot }
   /**
-   * Restores the layer 2 address table after a restart of the announcer. If the layer 2 thread restarts before all Services are
-   * decided again, it gets this table.
+   * Restores the layer 2 address table after a restart of the announcer. If the layer 2 thread restarts before all Services
+   * have been re-evaluated, it receives this table.
    */
   | {
       readonly kind: "restore"
@@ -68,8 +68,8 @@ export type AnnouncerCommand =
 /** A query that selects the Services in a speaker's status. The default is the first page of all Services. */
 export interface SpeakerStatusQuery {
   /**
-   * Selects one Service, and lists the election reasons for every node. If absent, a large cluster lists reasons only for the
-   * best-ranked nodes.
+   * Limits the status to this Service, and explains the layer 2 election result for every node. Without it, a large cluster
+   * explains the result only for the best-ranked nodes.
    */
   readonly service?: ServiceKey
   /** The Services to list. `announced` selects those that this node announces. */
@@ -81,7 +81,7 @@ export interface SpeakerStatusQuery {
 /** The status of a speaker, for `troupe status`. Plain data without secrets. */
 export interface SpeakerStatus extends BgpPeeringStatus {
   readonly node: string
-  /** True once the initial list from the API server is complete. */
+  /** True once the Kubernetes watches have delivered their initial list of objects. */
   readonly synced: boolean
   /** The reason why this node may not announce, such as a drain. Absent if it is eligible. */
   readonly ineligibleReason?: NodeIneligibleReason
@@ -122,7 +122,10 @@ export interface ElectionPoliciesStatus {
 /** The last report of the witness (the external store that detects split brains), and its effect on this node. */
 export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
-  /** The addresses that this node does not announce, because the split-brain witness has a newer claim from another node. */
+  /**
+   * The addresses that this node stopped announcing because another node has a newer claim to them in the witness, the external
+   * store that detects split brains.
+   */
   readonly yielded: readonly string[]
 }
 
@@ -144,11 +147,11 @@ interface ConfigurationStatus {
 interface GossipStatus {
   /** The gossip members. In a large cluster the list is truncated, with dead and suspect members first. */
   readonly members: readonly GossipMember[]
-  /** How many members are left out, and how many of those are alive. Absent if all are listed. */
+  /** How many gossip members were cut from the truncated list, and how many of them are alive. Absent if the list is complete. */
   readonly omitted?: { readonly members: number; readonly alive: number }
   /** The names of the live speakers that take part in layer 2 elections. */
   readonly speakers: readonly string[]
-  /** True once the speaker has stopped waiting for a complete member list after its start. */
+  /** False while a newly started speaker waits for gossip to discover the other speakers. */
   readonly settled: boolean
 }
 
@@ -157,7 +160,7 @@ export interface ServiceAnnouncementStatus {
   readonly key: ServiceKey
   readonly ips: readonly string[]
   readonly pool?: string
-  /** The reasons for the decision that apply to both layer 2 and BGP, as text. */
+  /** Human-readable reasons why the Service is or is not announced. Only reasons common to layer 2 and BGP are listed here. */
   readonly reasons: readonly string[]
   readonly bgp: ProtocolStatus
   readonly layer2: ProtocolStatus & {

@@ -2,13 +2,16 @@ import type { ServiceKey } from "../../config/facts.ts"
 import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
-/** The Services, addresses and prefixes that the announcer still has to decide or publish. Mutated in place. */
+/** The announcer's pending work: Services to re-evaluate, and addresses and prefixes to publish. Mutated in place. */
 export interface AnnouncerWorkQueues {
-  /** The Services whose announcement must be decided again. */
+  /** The Services for which the announcer must re-evaluate whether this node announces them. */
   readonly due: Set<ServiceKey>
-  /** True while an `evaluate-due` message is in the mailbox. */
+  /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
   isEvaluating: boolean
-  /** The addresses whose Services changed. The joint election of the Services that share each address must be recomputed. */
+  /**
+   * The addresses whose Services changed. Services that share an address elect one leader together, and that election must be
+   * repeated.
+   */
   readonly sharing: Set<Ip>
   /** The addresses whose entry in the layer 2 table must be computed again. */
   readonly addresses: Set<Ip>
@@ -17,17 +20,17 @@ export interface AnnouncerWorkQueues {
   /** The Services that must be sent to the `reports` actor again. */
   readonly reports: Set<ServiceKey>
   /**
-   * The Services that have no decision yet. Nothing is published until this set is empty. Otherwise a restarted announcer would
-   * withdraw their addresses.
+   * The Services that have not been evaluated yet. No addresses or routes are published until this set is empty. Otherwise a
+   * restarted announcer would withdraw the addresses of these Services.
    */
   readonly undecided: Set<ServiceKey>
   /** True if the layer 2 address table or the BGP routes may have changed since they were last published. */
   isDirty: boolean
-  /** True while a `flush` message is in the mailbox. */
+  /** True while a `flush` message, which triggers the publishing of changed addresses and routes, is waiting in the mailbox. */
   isFlushScheduled: boolean
   /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined
-  /** The work queue metrics of announcement decisions. */
+  /** The work queue metrics for evaluating which Services this node announces. */
   readonly deciding: WorkQueueMeter
 }
 

@@ -49,8 +49,8 @@ const reportWithinMs = 200
 const reportAtLatestMs = 2_000
 
 /**
- * Returns the state, besides the Service decisions, on which the layer 2 address table and the BGP routes depend. Both are
- * published again when it changes.
+ * Returns the cluster-wide inputs of the layer 2 address table and the BGP routes. When one of these inputs changes, the table
+ * and the routes are published again.
  */
 export const getAnnouncerPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
@@ -63,8 +63,8 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // Publish the first address table only after all elections have used a gossip member list. It replaces the table from before
-    // the restart, so wrong results would move addresses.
+    // Do not publish the first address table until every election has used a gossip member list. The table replaces the one
+    // from before the restart, so premature election results would move addresses between nodes.
     if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -98,7 +98,7 @@ function sendTable(
 
 function publishRoutes(state: AnnouncerState, view: ClusterView, context: Context<AnnouncerMessage>): void {
   const { config, configuration, facts, routes, pending } = state
-  // During a shutdown, leave the routes unchanged. The BGP thread closes its sessions itself.
+  // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
   for (const prefix of drainSet(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
   const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
@@ -146,7 +146,8 @@ export function resendDesiredState(
 /** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
 export function updateStickyElectionClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // After a restart, keep the existing claims until all Services are decided and the layer 2 address table is published.
+  // After a restart, keep the existing `sticky` address claims until all Services have been evaluated and the layer 2 address
+  // table is published.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
@@ -175,7 +176,10 @@ export function publishToSplitBrainWitness(state: AnnouncerState, context: Conte
   context.send(config.witness.ref, command)
 }
 
-/** Publishes the changed Services to the `reports` actor, once all Services have been decided. */
+/**
+ * Sends the changed Services to the `reports` actor, which writes their status objects. Waits until every Service has been
+ * evaluated.
+ */
 export function publishServicesToReportsActor(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
@@ -193,8 +197,8 @@ export function publishLayer2NetworkState(state: AnnouncerState, context: Contex
 }
 
 /**
- * Publishes the start or end of a drain to the layer 2 thread, and marks it for this node's gossip metadata. Call it once all
- * Services have been decided again.
+ * Tells the layer 2 thread that a drain has started or ended, and records that for this node's gossip metadata. Call it after
+ * all Services have been re-evaluated.
  */
 export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   publishAnnouncements(state, context)
@@ -217,7 +221,8 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Tell the thread which addresses this node took over. Gossip may not know yet that their previous nodes have failed.
+  // Tell the layer 2 thread which addresses this node took over from failed nodes. Gossip may not have detected the failures
+  // yet.
   const taken = new Set(
     [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
@@ -228,7 +233,10 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
     )
 }
 
-/** Sends a started or restarted thread its subscriptions and its full state. */
+/**
+ * Subscribes to a gossip, layer 2 or split-brain witness thread that has just started or restarted, and sends it all the state
+ * that it needs.
+ */
 export function onSpeakerThreadStarted(
   state: AnnouncerState,
   thread: "gossip" | "layer2" | "witness",

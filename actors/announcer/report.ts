@@ -10,8 +10,8 @@ import type { KnownGossipMembers } from "./members.ts"
 import type { SplitBrainWitnessSyncState } from "./witness.ts"
 
 /**
- * Yields each given Service with its announcement, for the `reports` actor. The value is undefined if the Service was deleted
- * or has no decision yet.
+ * Yields the given Services and how this node announces them, for the actor that writes status objects. The value is undefined
+ * for a Service that was deleted or has not been evaluated yet.
  */
 export function* listReportedServices(
   keys: readonly ServiceKey[],

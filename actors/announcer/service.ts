@@ -32,7 +32,7 @@ export interface AnnouncementDecisionRequest {
 /** The inputs of an announcement decision for one Service. */
 export type AnnouncementDecisionInput = ElectionInput
 
-/** A Service actor's reply to a request for a decision. */
+/** The reply of a Service's actor, which says whether and how this node announces the Service. */
 export interface AnnouncementDecisionResult {
   readonly kind: "decided"
   readonly key: ServiceKey
@@ -41,15 +41,13 @@ export interface AnnouncementDecisionResult {
   readonly input: AnnouncementDecisionInput
 }
 
-/**
- * The result of a Service's announcement decision, without the reasons. The reasons are recomputed when a status is requested.
- */
+/** Whether and how this node announces a Service. The reasons are not stored; they are recomputed for status requests. */
 export interface AnnouncementOutcome {
   /** The Service's addresses. Empty if it has no valid address in a pool. */
   readonly ips: readonly Ip[]
   /** The Service's addresses that use layer 2. They differ from `ips` only for a Service with two pools. */
   readonly layer2Ips: readonly Ip[]
-  /** This node's announcement of the Service, if any. The object keeps its identity while it is unchanged. */
+  /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
   /**
    * This node's rank among the nodes that can take the Service over. Undefined if it is not a candidate, or fast
@@ -62,7 +60,7 @@ export interface AnnouncementOutcome {
   readonly canHandOver: boolean
   /** True if this node does not announce the Service in layer 2 because its speaker is stopping. */
   readonly isStopping: boolean
-  /** True if the decision was made before gossip had listed the live speakers. */
+  /** True if the Service was evaluated before gossip had reported which speakers are alive. */
   readonly isProvisional: boolean
   readonly shortlist: ElectionShortlist | undefined
 }
@@ -75,7 +73,7 @@ interface ServiceConfig {
 
 interface ServiceState {
   readonly config: ServiceConfig
-  /** The announcement and the warnings from this actor's previous decision. Absent before the first decision. */
+  /** How this node last announced the Service, and the warnings found at that time. Absent before the first evaluation. */
   readonly last?: { readonly announcement: ServiceAnnouncement | undefined; readonly warnings: readonly string[] }
 }
 
@@ -143,7 +141,10 @@ function buildOutcome(
   }
 }
 
-/** Describes how election policies, such as `sticky` or `spread`, affected the decision. The texts are for the log. */
+/**
+ * Returns log texts that explain how election policies, such as `sticky` or `spread`, affected the choice of the announcing
+ * node.
+ */
 const describePolicyReasons = ({ decision }: AnnouncementVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>

@@ -9,17 +9,20 @@ import { isEndpointReady, listEndpointNodes, listServingEndpoints } from "../../
  */
 const delayMs = 3_000
 /**
- * The time for which elections ignore a new endpoint if the other nodes have only terminating ones, which may stop
- * serving soon.
+ * How long layer 2 elections ignore a node's first endpoint when all endpoints on other nodes are terminating. The delay is
+ * short, because those endpoints may stop serving soon.
  */
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */
 export interface StabilizingEndpoints {
   readonly all: EndpointFacts
-  /** The time at which each node with delayed endpoints got its first endpoint, on the monotonic clock. */
+  /**
+   * When each node got its first endpoint for the Service, on the monotonic clock. Lists only nodes whose endpoints are still
+   * too new to count in elections.
+   */
   readonly sinceMs: ReadonlyMap<string, number>
-  /** The time at which elections start to use the next delayed endpoint, on the monotonic clock. */
+  /** The time, on the monotonic clock, at which the next new endpoint becomes old enough to count in layer 2 elections. */
   readonly dueMs: number
 }
 

@@ -29,7 +29,10 @@ export interface AnnouncerState {
   sticky: StickyElectionState
   witness: SplitBrainWitnessSyncState
   drain: DrainState
-  /** The cluster state that all announcement decisions use. Undefined without a valid configuration. */
+  /**
+   * The snapshot of nodes, speakers and configuration against which Services are evaluated. Undefined if there is no valid
+   * configuration.
+   */
   view: ClusterView | undefined
   spreadPolicy: SpreadElectionState
   readonly pending: AnnouncerWorkQueues

@@ -15,8 +15,8 @@ import type { AnnouncerConfig } from "./wiring.ts"
  */
 export interface StickyElectionState {
   /**
-   * The addresses that this node claims, and the timing of new claims. Undefined until the layer 2 address table is first
-   * published.
+   * This node's claims under the election policy `sticky`, which keeps addresses on their current node. Undefined until the
+   * layer 2 address table is first published.
    */
   readonly claiming: StickyAddressClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
@@ -26,13 +26,22 @@ export const initialStickyElectionState: StickyElectionState = { claiming: undef
 
 /** An address that this node answers for and that uses the election policy `sticky`, which keeps it on its current node. */
 export interface StickyElectionAddress {
-  /** True if this node would also win the election if all nodes were alive and none had a `sticky` claim. */
+  /**
+   * True if this node is the address's normal leader: it would win the election with all nodes alive and without the `sticky`
+   * policy.
+   */
   readonly isDefaultLeader: boolean
-  /** True if this node has just taken the address over from a failed node. It then claims the address without the usual delay. */
+  /**
+   * True if this node has just taken the address over from a failed node. Its `sticky` claim is then published without the
+   * usual delay.
+   */
   readonly isTakenOver: boolean
 }
 
-/** The addresses that this node claims under the election policy `sticky`, and the timing of new claims. */
+/**
+ * The addresses that this node claims under the election policy `sticky`, which keeps an address on its current node. Also
+ * tracks when further claims are due.
+ */
 export interface StickyAddressClaims {
   /** This node's claims to addresses, most important first, because the last ones are dropped if the gossip metadata is full. */
   readonly claims: readonly StickyAddressClaim[]
@@ -45,15 +54,16 @@ export interface StickyAddressClaims {
 }
 
 /**
- * The delay before this node claims an address under the election policy `sticky`. If gossip is partitioned, two nodes may
- * announce the address for up to 1.5 seconds. The one that then yields must not have claimed it.
+ * How long this node announces an address before it claims it under the election policy `sticky`. During a gossip partition,
+ * two nodes may announce the same address for up to 1.5 seconds. The delay prevents the node that backs off from claiming it.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes which addresses this node claims under the election policy `sticky`. A new claim gets a higher epoch (sequence
- * number) than all known claims to the address. After a partition, the node that took the address over therefore keeps it.
+ * Computes which addresses this node claims under the election policy `sticky`, which keeps an address on its current node. A
+ * new claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the
+ * node that took the address over keeps it.
  */
 export function claimHeldStickyAddresses(
   before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
@@ -80,8 +90,8 @@ export function claimHeldStickyAddresses(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // Keep existing claims ahead of new ones. The gossip metadata drops the last claims when it is full, and their addresses could
-  // move.
+  // List existing `sticky` address claims before new ones. When the gossip metadata is full, the last claims are dropped, and
+  // their addresses could move to another node.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -103,13 +113,16 @@ export interface StickyElectionClaimInput {
   readonly records: AnnouncerServiceRecords
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2TableState
-  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
+  /**
+   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
+   * in the witness, the external store that detects split brains.
+   */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
- * Computes the address claims that this node publishes in gossip for the election policy `sticky`. Elections use only published
- * claims, even this node's own, so that all speakers have the same input.
+ * Computes this node's address claims for the election policy `sticky`. A claim, published through gossip, keeps an address on
+ * its current node. It takes effect only once it is published, even on this node, so that all speakers elect the same leader.
  */
 export function computeStickyElectionClaims(
   before: StickyAddressClaims | undefined,
@@ -157,8 +170,8 @@ function findHeldAddresses(
     const { failoverRank, announcement } = decided ?? {}
     const [ip] = failoverRank?.ips ?? []
     if (failoverRank?.sticky === undefined || ip === undefined) continue
-    // Count only a recent take-over. Otherwise the nodes on both sides of a network partition would outbid each other's claims
-    // forever.
+    // Only a recent take-over counts. Otherwise, after a network partition, two nodes would keep replacing each other's
+    // `sticky` claim to the address with a newer one.
     const isTakenOver = isJustTaken(ip)
     const isLeader = announcement?.layer2?.interfacesMissing === false && !isYielded(ip) && !yieldedToWitness.has(ip)
     if (isTakenOver || isLeader) held.set(ip, { isDefaultLeader: failoverRank.sticky.isDefaultLeader, isTakenOver })
@@ -176,7 +189,8 @@ export function buildOwnGossipMetadata(
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart of the announcer, wait for gossip to report this node's earlier claims, so that they are not overwritten.
+  // After a restart of the announcer, wait for gossip to report the `sticky` address claims that this node published earlier.
+  // Publishing now would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,

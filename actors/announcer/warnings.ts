@@ -33,7 +33,8 @@ export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerd
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isReasonIgnoredByMetallb(reason.reason)) {
-      // Warn only where MetalLB does. A drain is intentional, and the withdrawal of the routes is logged elsewhere.
+      // Warn only in the cases where MetalLB warns. A drain needs no warning: it is intentional, and the route withdrawal is
+      // logged elsewhere.
       const message = `this node is not eligible to announce Services: ${describeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",

@@ -12,7 +12,7 @@ import type { SplitBrainWitnessConnection } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
 
-/** The announcer's settings, and the actors that it sends to. */
+/** The settings of the announcer, and references to the actors that it sends messages to. */
 export interface AnnouncerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "recordEvent" | "reportConfiguration">
@@ -47,8 +47,11 @@ type InternalMessage =
   | { readonly kind: "service-started"; readonly key: ServiceKey }
   /** A Service's new endpoints are now old enough to be used in elections. */
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
-  /** The wait for a complete member list is over. */
+  /** A timer message that ends the start-up wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }
-  /** A timer that logs why this node has not joined gossip yet, unless the reason equals `lastLogged`. */
+  /**
+   * A timer message that logs why this node has not joined gossip yet. The reason is not logged again if it equals
+   * `lastLogged`.
+   */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }

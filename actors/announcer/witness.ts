@@ -5,17 +5,20 @@ import { selectSplitBrainAddressesToYield, type SplitBrainAction, splitBrainYiel
 import type { Layer2TableState } from "./layer2-table.ts"
 
 /**
- * The last exchange with the witness (the external store that detects split brains), and the addresses that this node
- * yields as a result.
+ * The last messages exchanged with the witness, the external store that detects split brains. Also holds the addresses that
+ * this node stopped announcing because of the witness's report.
  */
 export interface SplitBrainWitnessSyncState {
   readonly report: SplitBrainWitnessReport | undefined
   readonly lastSent: SplitBrainWitnessCommand | undefined
-  /** Addresses that this node won but does not announce, because the split-brain witness has a newer claim from another node. */
+  /**
+   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
+   * in the witness, the external store that detects split brains.
+   */
   readonly yielded: ReadonlySet<string>
   /**
-   * The time since which each node that also claims one of this node's addresses has been alive in gossip, keyed by address and
-   * node.
+   * For each address conflict with another node, the time since which gossip has seen that node as alive. The key consists of
+   * the address and the node name.
    */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
@@ -28,8 +31,8 @@ export const initialSplitBrainWitnessSync: SplitBrainWitnessSyncState = {
 }
 
 /**
- * Recomputes which addresses this node stops announcing because the split-brain witness has a newer claim. An unchanged set
- * remains the same object. `dueMs` is the time of the next check, or infinity if none is needed.
+ * Recomputes which addresses this node must stop announcing because another node has a newer claim in the split-brain witness.
+ * If the set is unchanged, the same object is reused. `dueMs` is when to call this again, or infinity if there is no need.
  */
 export function withSplitBrainYields(
   witness: SplitBrainWitnessSyncState,

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The nodes that this speaker reported as unresponsive with a delay, each with the time at which that report arrived. A node
-   * is removed when a later report confirms it.
+   * The unresponsive nodes that this speaker reported too late to be trusted, each with the arrival time of the report. A node
+   * is removed from this map when a later report confirms that it is unresponsive.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -51,11 +51,11 @@ interface DeadNodesState {
    * started is ignored until the speaker renews it.
    */
   readonly reports: Map<string, StoredReport>
-  /** True once the initial list of the speakers' reports of unresponsive nodes has arrived. */
+  /** True once the watch has listed the existing reports in which speakers name unresponsive nodes. */
   hasListedReports: boolean
-  /** The verdicts on the nodes that are declared dead. */
+  /** The nodes that are declared dead, each with the reasons. */
   readonly dead: Map<string, DeadNodeVerdict>
-  /** The verdicts on nodes that are reported as unresponsive but are not declared dead. */
+  /** For each node that speakers report as unresponsive but that is not declared dead, the reasons why not. */
   suspected: ReadonlyMap<string, DeadNodeVerdict>
   /** For each unresponsive node, the last logged reason why it is not declared dead. */
   readonly loggedRules: Map<string, string>
@@ -81,13 +81,13 @@ interface DeadNodesState {
 }
 
 /**
- * If a speaker's first report says that a node has been unresponsive for longer than this, the report counts as late. A second
- * report must then confirm it.
+ * A speaker should report an unresponsive node within this time. If its first report comes later, the report may be stale, and
+ * a second report must confirm it.
  */
 const maxPromptSilenceMs = 1_000
 /**
- * The minimum time between a delayed report of an unresponsive node and the report that confirms it. The speaker probes the
- * node again within this time.
+ * How long after a late report of an unresponsive node a second report can confirm it. The speaker probes the node again within
+ * this time.
  */
 const confirmAfterMs = 400
 /**
@@ -201,7 +201,8 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // If the speaker's previous report has expired, this one may be delayed too, so the wait for a confirmation starts again.
+      // The speaker's previous report has expired, so this report may be stale too. Wait again for a later report to confirm
+      // it.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)

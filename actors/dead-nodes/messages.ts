@@ -8,14 +8,14 @@ export interface DeadNodesStatusRequest {
   readonly replyTo: ActorRef<DeadNodesStatus>
 }
 
-/** A controller's verdicts on the nodes that speakers report as unresponsive. */
+/** The controller's assessment of whether the nodes that speakers report as unresponsive are dead. */
 export interface DeadNodesStatus {
   readonly kind: "dead-nodes"
   readonly fences: boolean
   readonly nodes: readonly {
     readonly node: string
     readonly dead: boolean
-    /** Human-readable reasons for the verdict. */
+    /** Human-readable reasons why the node is or is not declared dead. */
     readonly reasons: readonly string[]
   }[]
   /** The number of nodes declared dead since the controller started. `returns` counts those that recovered. */

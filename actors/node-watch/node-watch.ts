@@ -163,8 +163,8 @@ function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Co
 }
 
 /**
- * Schedules `next` if it would start before the planned round of probes. A running round is cancelled only if `next` probes all
- * ports (`isThorough`) and the running one does not.
+ * Moves the next round of node probes forward if `next` starts sooner than the planned round. If a round is already running,
+ * `next` replaces it only if `next` probes all TCP ports (`isThorough`) and the running round does not.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state
@@ -225,7 +225,7 @@ function endRound(state: NodeWatchState, context: Context<Message>): void {
   if (probeRound === undefined) return
   context.timers.cancel("round-timeout")
   context.timers.cancel("retry-probes")
-  // End the round, so that replies that arrive later are ignored.
+  // End this round of node probes, so that late replies are ignored.
   state.probeRound = undefined
   const answers: NodeProbeRoundResult = { probeRound, answered, requestedAtMs, nowMs: getNowMs(context) }
   const { watch, next, silence } = applyNodeProbeResults(state.watch, answers)

@@ -33,7 +33,8 @@ export function toLayer2KubernetesEvent(
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Record an Event only for a drain. After a failure, the new leader records one, and a rolling update needs none.
+      // Record an Event only for a drain. After a node failure, the new leader records the Event. A rolling update needs no
+      // Event.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
       const drained = `node "${node}" has handed over ${ip} on ${name} (${handOverReason})`

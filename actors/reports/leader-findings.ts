@@ -22,8 +22,8 @@ interface CounterSample {
 /** The minimum time for which the ARP and NDP counters of an unreachable Service are observed before a cause is reported. */
 const minObservationMs = 20_000
 /**
- * The extra time per unreachable Service for which the ARP and NDP counters are observed. It is needed because the monitoring
- * node probes one address at a time.
+ * How much longer the ARP and NDP counters are observed for each unreachable Service. The time grows with the number of
+ * Services, because the node that checks reachability probes one address at a time.
  */
 const perServiceMs = 2_000
 
@@ -50,7 +50,7 @@ export function diagnoseUnreachableServices(
   for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
     const known = before.get(service)
-    // A lower count means that the layer 2 thread has restarted.
+    // If the request counter went down, the layer 2 thread has restarted, so take a new baseline.
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)
     if (nowMs - baseline.atMs < minObservationMs + perServiceMs * unreachable.size) continue

@@ -20,7 +20,7 @@ export interface ReportedServicesUpdate {
   readonly update: DesiredStateUpdate<ReportedServicesHeader, ServiceKey, ReportedService>
 }
 
-/** The fields of a `ReportedServicesUpdate` that apply to all Services. */
+/** The part of the announcer's Service list update that is not specific to one Service. */
 export interface ReportedServicesHeader {
   /**
    * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
@@ -53,13 +53,16 @@ export interface Layer2NetworkState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
-  /** The addresses for which this node won the election, but which it does not announce because another host answers for them. */
+  /**
+   * The addresses that this node does not announce although it is their elected leader, because another device answers for
+   * them.
+   */
   readonly yielded: readonly string[]
   /** Maps each address that does not answer ARP or NDP probes to the node that should announce it. */
   readonly silentLeaders: ReadonlyMap<string, string>
   /**
-   * The number of ARP and NDP requests and replies per address since the layer 2 thread started. The announcer mutates both
-   * objects.
+   * The number of ARP and NDP requests and replies per address since the layer 2 thread started. The announcer updates these
+   * counters in place.
    */
   readonly counters: {
     readonly requests: Readonly<Record<string, number>>

@@ -67,15 +67,18 @@ const initialNetworkState: Layer2NetworkState = {
   conflicts: [],
 }
 
-/** The debounce delay for writing status objects. It combines the route update and the Service update of one change. */
+/**
+ * The debounce delay for writing status objects. One change causes both a route update and a Service update, and the delay
+ * merges them into one write.
+ */
 const writeWithinMs = 50
 const writeAtLatestMs = 1_000
 /** The delay before the Services are checked for problems, so that problems that arise together go into one ServiceReport. */
 const checkDelayMs = 50
 const checkIntervalMs = 5_000
 /**
- * The delay between the start and the first check for Service problems. It gives a restarted speaker time to detect the
- * problems that it had reported before.
+ * The delay between the speaker's start and its first check for Service problems. It gives a restarted speaker time to detect
+ * again the problems that it reported before the restart.
  */
 const firstCheckMs = 12_000
 
@@ -208,7 +211,10 @@ function recordEvent({ config, statuses }: ReportsState, { ip, type, reason, mes
   }
 }
 
-/** Schedules the next check of the Services for problems, while a problem exists or is still in the ServiceReport. */
+/**
+ * Schedules the next check for Service problems, such as split brains. Checks repeat while a problem exists or is still listed
+ * in the ServiceReport.
+ */
 function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsState {
   if (state.isCheckScheduled) return state
   const { splits, reported, networkState, withoutSession, unreachable, startedMs, checkedMs } = state
@@ -224,7 +230,8 @@ function scheduleCheck(state: ReportsState, context: Context<Message>): ReportsS
 }
 
 /**
- * Checks the Services for split brains, lost ARP or NDP traffic and BGP outages, and writes the problems to the ServiceReport.
+ * Checks the Services for split brains, lost ARP or NDP traffic and BGP outages. Writes the problems to this node's
+ * ServiceReport resource.
  */
 function checkFindings(before: ReportsState, context: Context<Message>): ReportsState {
   const { networkState, config } = before

@@ -18,12 +18,12 @@ export class AnnouncementStatusTracker {
   readonly #byPrefix = new NamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
   /**
-   * The status that `takeChanges` last returned for each Service, separately for layer 2 and BGP. A protocol is absent until
-   * `takeChanges` has returned its complete set once.
+   * The last status that `takeChanges` returned for each Service, by protocol (layer 2 or BGP). A protocol has no entry until
+   * the first result for it, which lists all Services.
    */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
-  /** The Services that this node may announce. Undefined until the announcer has decided all of them. */
+  /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
   get services(): ReadonlyMap<ServiceKey, ReportedService> | undefined {
     return this.#services.header && this.#services.entries
   }
@@ -33,8 +33,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to the local copy of the Services, and returns the changed keys. Returns undefined if nothing was
-   * applied, because the update is only a version check or an earlier update was missed.
+   * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
+   * the update carries only a version number, or if an earlier update was missed.
    */
   applyServices({ update }: ReportedServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
@@ -48,8 +48,8 @@ export class AnnouncementStatusTracker {
   }
 
   /**
-   * Applies an update to the local copy of the BGP routes. Returns false if nothing was applied, because the update is only a
-   * version check or an earlier update was missed.
+   * Applies an update to this actor's copy of the BGP routes. Returns false if the update carries only a version number, or if
+   * an earlier update was missed.
    */
   applyRoutes({ update }: DesiredPeersUpdate, context: Sender): boolean {
     const previous = this.#routes.apply(update, context)
@@ -80,12 +80,13 @@ export class AnnouncementStatusTracker {
 
   /**
    * Returns the ServiceL2Status and ServiceBGPStatus changes to write. The first result for each protocol lists all Services,
-   * so that objects left by an earlier speaker process are deleted.
+   * so that stale objects from an earlier speaker process get deleted.
    */
   takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // Keep the Services marked as changed until their layer 2 status can be computed too.
+    // Until the layer 2 address table exists, ServiceL2Status cannot be computed. Keep the Services marked as changed until
+    // then.
     const dirty = header.hasLayer2Table ? drainSet(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
@@ -111,7 +112,7 @@ export class AnnouncementStatusTracker {
       const names = this.listPeers(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
     }
-    // If none of the selected interfaces exists, this node answers no request.
+    // If none of the interfaces in the L2Advertisements exists, this node answers no ARP or NDP requests.
     if (service?.layer2 === undefined || service.layer2.interfacesMissing) return undefined
     return service.layer2.interfaces === "all" ? [] : service.layer2.interfaces.toSorted()
   }

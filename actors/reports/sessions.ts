@@ -62,7 +62,8 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
-    // If the Service already has the NoSession condition, a speaker has already waited out the delay, so report at once.
+    // If the Service already has a condition with the reason NoSession, the outage is known to be long enough. Report it at
+    // once.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

@@ -84,8 +84,8 @@ export function toSplitBrainFindings(
 }
 
 /**
- * Rebuilds a split-brain report from the Service's existing condition, if this node still leaves the address to another node.
- * It keeps the condition in place after a restart of the speaker.
+ * Rebuilds a split-brain report from the Service's existing condition, so that the condition survives a speaker restart.
+ * Returns undefined unless this node is still holding back one of the Service's addresses in favor of another node.
  */
 function buildFindingFromCondition(
   { conditions, ips }: ReportedService,

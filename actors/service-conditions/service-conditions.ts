@@ -39,7 +39,8 @@ interface ServiceConditionsState {
   /** The Services that have a split-brain or reachability condition. */
   readonly services: Map<ServiceKey, KnownService>
   /**
-   * The latest report of each node. A deleted report counts until it expires, because its speaker may be restarting.
+   * The latest ServiceReport from each node. A deleted report stays in effect until it expires, because its speaker may only be
+   * restarting.
    */
   readonly received: Map<string, ReceivedReport>
   /** True once the initial list of ServiceReports has arrived. */
