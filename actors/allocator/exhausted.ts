@@ -13,8 +13,12 @@ type State = Pick<AllocatorState, "directory" | "running">
  * Remembers which pools had no free address during a Service's allocation, so that other Services skip them. Does nothing if an
  * address may have been released in the meantime.
  */
-export function cacheExhaustedPools(state: State, reasons: readonly AllocationReason[], mayHaveChanged: boolean): void {
-  if (mayHaveChanged) return
+export function cacheExhaustedPools(
+  state: State,
+  reasons: readonly AllocationReason[],
+  mayHaveReleasedAddress: boolean,
+): void {
+  if (mayHaveReleasedAddress) return
   const { exhausted } = state.directory
   const found = reasons.flatMap((reason) => {
     if (reason.kind !== "pool-skipped" || reason.reasons === "auto-assign-off") return []

@@ -27,13 +27,13 @@ const reconcileTimeoutMs = 60_000
 const retryMs = 100
 
 /**
- * Requeues the Services that the `changed` pools may affect. The Services first register their existing addresses with the
+ * Requeues the Services that `changedPools` may affect. The Services first register their existing addresses with the
  * pools, and are then reconciled.
  */
-export function startAllocatorResync(state: AllocatorState, changed: ReadonlySet<string> | "everything"): void {
+export function startAllocatorResync(state: AllocatorState, changedPools: ReadonlySet<string> | "everything"): void {
   const affected = state.services.entries().filter(([key, { last }]) => {
-    if (changed === "everything" || state.adopting.has(key) || state.running?.key === key) return true
-    return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changed)
+    if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
+    return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changedPools)
   })
   const keys = sortServicesForAddressAdoption(affected)
   invalidateExhaustedPools(state)

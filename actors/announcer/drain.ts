@@ -100,12 +100,12 @@ const handOverWithinMs = 3000
 export function recordAddressHandOverStart(
   { handingOver }: DrainState,
   ip: string,
-  before: Layer2AddressRole | undefined,
-  after: Layer2AddressRole | undefined,
+  oldRole: Layer2AddressRole | undefined,
+  newRole: Layer2AddressRole | undefined,
   nowMs: number,
 ): void {
-  if (after === undefined || after.role === "own") handingOver.delete(ip)
-  else if (before?.role === "own") handingOver.set(ip, nowMs)
+  if (newRole === undefined || newRole.role === "own") handingOver.delete(ip)
+  else if (oldRole?.role === "own") handingOver.set(ip, nowMs)
 }
 
 /** Records that a hand-over has completed or timed out. */

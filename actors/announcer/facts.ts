@@ -75,11 +75,11 @@ export const isManagedService = (service: ServiceFacts | undefined, loadBalancer
 export function storeEndpoints(
   { endpoints, listedEndpoints }: AnnouncerFacts,
   key: ServiceKey,
-  received: EndpointFacts,
+  serviceEndpoints: EndpointFacts,
 ): void {
   listedEndpoints.add(key)
-  if (received.endpoints.length === 0) endpoints.delete(key)
-  else endpoints.set(key, received)
+  if (serviceEndpoints.endpoints.length === 0) endpoints.delete(key)
+  else endpoints.set(key, serviceEndpoints)
 }
 
 /** Stores or deletes a Node. Returns `facts` itself if the Node is unchanged. */
@@ -93,12 +93,12 @@ export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFac
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
 export function pruneDeletedObjects(
   facts: AnnouncerFacts,
-  received: KubernetesWatchMessage & { kind: "synced" },
+  syncedMessage: KubernetesWatchMessage & { kind: "synced" },
 ): AnnouncerFacts {
   const { endpoints, stabilizing, listedEndpoints } = facts
   for (const known of [endpoints, stabilizing])
     for (const key of known.keys()) if (!listedEndpoints.has(key)) known.delete(key)
-  const nodes = new Map(facts.nodes.entries().filter(([name]) => received.nodes.has(name)))
+  const nodes = new Map(facts.nodes.entries().filter(([name]) => syncedMessage.nodes.has(name)))
   return { ...facts, nodes, isSynced: true }
 }
 

@@ -115,7 +115,7 @@ export interface Layer2TableFacts {
  */
 export function buildLayer2TableEntry(
   ip: Ip,
-  before: Layer2AddressRole | undefined,
+  previousEntry: Layer2AddressRole | undefined,
   { config, facts, yieldedToWitness, taken, handingOver }: Layer2TableFacts,
 ): Layer2AddressRole | undefined {
   const outcomes = facts.byAddress
@@ -146,20 +146,20 @@ export function buildLayer2TableEntry(
   // The layer 2 thread stops answering ARP and NDP as soon as an address leaves its table. Keep the address in the table only
   // while another node is taking it over.
   if (
-    before === undefined ||
-    (before.role === "standby" && !handingOver.has(ip)) ||
+    previousEntry === undefined ||
+    (previousEntry.role === "standby" && !handingOver.has(ip)) ||
     config.livenessConfig === undefined
   )
     return undefined
   return outcomes.some(({ canHandOver }) => canHandOver)
-    ? { role: "handing-over", interfaces: before.interfaces }
+    ? { role: "handing-over", interfaces: previousEntry.interfaces }
     : undefined
 }
 
 /** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
 export function buildLayer2TableHeader(
   config: AnnouncerConfig,
-  byName: KnownGossipMembers["byName"],
+  membersByName: KnownGossipMembers["byName"],
   { snapshot }: ClusterView,
 ): Layer2TableSettings {
   const { nodeName: self, livenessConfig, gossip } = config
@@ -171,9 +171,9 @@ export function buildLayer2TableHeader(
   return {
     livenessConfig: omitUndefined({
       self,
-      liveness: decideFastFailoverState(config, { byName }) === "on",
+      liveness: decideFastFailoverState(config, { byName: membersByName }) === "on",
       conflictPolicy: livenessConfig.conflictPolicy,
-      members: [...byName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
+      members: [...membersByName.values()].filter(({ name }) => name !== self).flatMap(toLivenessMember),
       watchesNodesOn: covering.length > 0 ? mergeAdvertisementInterfaces(covering) : undefined,
       gossip,
     }),

@@ -67,7 +67,7 @@ const maxEpoch = 65_535
  */
 export function claimHeldStickyAddresses(
   before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
-  held: ReadonlyMap<Ip, StickyElectionAddress>,
+  announcedAddresses: ReadonlyMap<Ip, StickyElectionAddress>,
   getOthersEpoch: (address: number) => number | undefined,
   nowMs: number,
 ): StickyAddressClaims {
@@ -75,7 +75,7 @@ export function claimHeldStickyAddresses(
   const sinceMs = new Map<Ip, number>()
   const claims = new Map<number, { readonly epoch: number; readonly isDefaultLeader: boolean }>()
   let dueMs = Number.POSITIVE_INFINITY
-  for (const [ip, { isDefaultLeader, isTakenOver }] of held) {
+  for (const [ip, { isDefaultLeader, isTakenOver }] of announcedAddresses) {
     const since = before.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
     const address = hashAddress(ip)

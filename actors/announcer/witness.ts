@@ -36,7 +36,7 @@ export const initialSplitBrainWitnessSync: SplitBrainWitnessSyncState = {
  */
 export function withSplitBrainYields(
   witness: SplitBrainWitnessSyncState,
-  by: {
+  inputs: {
     readonly self: string
     readonly onSplit: SplitBrainAction
     readonly members: ReadonlyMap<string, GossipMember>
@@ -47,13 +47,13 @@ export function withSplitBrainYields(
   const since = new Map<string, number>()
   for (const { ip, node } of conflicts) {
     // Skip suspect members too, because a network partition may already separate them from this node.
-    if (by.members.get(node)?.state !== "alive") continue
+    if (inputs.members.get(node)?.state !== "alive") continue
     const pair = `${ip} ${node}`
     since.set(pair, witness.aliveSinceMs.get(pair) ?? nowMs)
   }
   const yielded = selectSplitBrainAddressesToYield(witness.yielded, conflicts, {
-    self: by.self,
-    onSplit: by.onSplit,
+    self: inputs.self,
+    onSplit: inputs.onSplit,
     getAliveMs({ ip, node }) {
       const sinceMs = since.get(`${ip} ${node}`)
       return sinceMs === undefined ? undefined : nowMs - sinceMs

@@ -36,7 +36,7 @@ export const splitBrainYieldDelayMs = 20_000
  * has a newer claim from another node.
  */
 export function selectSplitBrainAddressesToYield(
-  before: ReadonlySet<string>,
+  alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainWitnessConflict[],
   { self, onSplit, getAliveMs }: YieldContext,
 ): ReadonlySet<string> {
@@ -44,7 +44,7 @@ export function selectSplitBrainAddressesToYield(
     const aliveMs = getAliveMs(conflict)
     if (onSplit === "report" || (onSplit === "settle" && aliveMs === undefined)) return false
     const { ownEpoch } = conflict
-    if (ownEpoch === undefined) return before.has(conflict.ip)
+    if (ownEpoch === undefined) return alreadyWithdrawn.has(conflict.ip)
     const isDue = onSplit === "fence" || (aliveMs ?? 0) >= splitBrainYieldDelayMs
     return isDue && outranksAddressClaim(conflict, { node: self, epoch: ownEpoch })
   })

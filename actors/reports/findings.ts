@@ -21,20 +21,20 @@ const repeatReportMs = 15_000
 
 /** Writes the Services' problems to this node's ServiceReport when they change, and every 15 seconds while there are any. */
 export function writeServiceReportIfDue(
-  before: LastServiceReport,
-  all: readonly DetectedServiceProblem[],
+  lastReport: LastServiceReport,
+  allProblems: readonly DetectedServiceProblem[],
   { self, nowMs, api, log }: ReportContext,
 ): LastServiceReport {
-  const findings = all.slice(0, maxServiceProblemsPerReport)
-  const omittedCount = all.length - findings.length
-  if (omittedCount > 0 && before.omittedCount === 0)
+  const findings = allProblems.slice(0, maxServiceProblemsPerReport)
+  const omittedCount = allProblems.length - findings.length
+  if (omittedCount > 0 && lastReport.omittedCount === 0)
     log.warn("the ServiceReport is full; some affected Services are omitted", {
       event: "serviceReport",
       reported: findings.length,
       omittedCount,
     })
-  const isDue = findings.length > 0 && nowMs - before.atMs >= repeatReportMs
-  if (!isDue && isDeepStrictEqual(findings, before.findings)) return { ...before, omittedCount }
+  const isDue = findings.length > 0 && nowMs - lastReport.atMs >= repeatReportMs
+  if (!isDue && isDeepStrictEqual(findings, lastReport.findings)) return { ...lastReport, omittedCount }
   api.reportServices({ nodeName: self, findings })
   return { findings, atMs: nowMs, omittedCount }
 }

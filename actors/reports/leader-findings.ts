@@ -37,7 +37,7 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  * whether the requests or the replies are lost.
  */
 export function diagnoseUnreachableServices(
-  before: Layer2RequestCounterBaselines,
+  previousBaselines: Layer2RequestCounterBaselines,
   unreachable: ReadonlyMap<ServiceKey, ReportedService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
@@ -49,7 +49,7 @@ export function diagnoseUnreachableServices(
   const findings: DetectedServiceProblem[] = []
   for (const [service, { uid, ips, conditions }] of unreachable) {
     const now = { atMs: nowMs, requests: sum(counters.requests, ips), replies: sum(counters.replies, ips) }
-    const known = before.get(service)
+    const known = previousBaselines.get(service)
     // If the request counter went down, the layer 2 thread has restarted, so take a new baseline.
     const baseline = known !== undefined && known.requests <= now.requests ? known : now
     baselines.set(service, baseline)

@@ -17,7 +17,7 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 
 /** Records a layer 2 event if it is evidence of a split brain. */
 export function recordSplitBrain(
-  known: SplitBrainRecords,
+  splitBrains: SplitBrainRecords,
   { event, interface: name, mac: ownMac }: Layer2Event,
   { liveMembers }: Layer2NetworkState,
   self: string,
@@ -26,12 +26,14 @@ export function recordSplitBrain(
   if (event.kind === "split-brain") {
     const { ip, node, mac } = event
     const message = describeGossipSplitBrain(self, { ip, node, mac, interface: name, ownMac })
-    return addSplits(known, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
+    return addSplits(splitBrains, [{ ip, node, reason: "GossipSplit", message, lastSeenMs: nowMs }])
   }
-  if (event.kind !== "contested" && event.kind !== "yielded") return known
+  if (event.kind !== "contested" && event.kind !== "yielded") return splitBrains
   const node = event.kind === "contested" ? event.by : event.to
-  const before = known.get(getSplitKey({ reason: "GossipSplit", ip: event.ip, node }))
-  return before === undefined || liveMembers.has(node) ? known : addSplits(known, [{ ...before, lastSeenMs: nowMs }])
+  const before = splitBrains.get(getSplitKey({ reason: "GossipSplit", ip: event.ip, node }))
+  return before === undefined || liveMembers.has(node)
+    ? splitBrains
+    : addSplits(splitBrains, [{ ...before, lastSeenMs: nowMs }])
 }
 
 function addSplits(known: SplitBrainRecords, more: readonly SplitBrainRecord[]): SplitBrainRecords {
@@ -70,13 +72,13 @@ export function refreshSplitBrainRecords(
 
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
 export function toSplitBrainFindings(
-  known: SplitBrainRecords,
+  splitBrains: SplitBrainRecords,
   services: ReadonlyMap<ServiceKey, ReportedService>,
   networkState: Layer2NetworkState,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
-  if (known.size === 0 && yielded.size === 0) return []
-  const splits = Map.groupBy(known.values(), ({ ip }) => ip)
+  if (splitBrains.size === 0 && yielded.size === 0) return []
+  const splits = Map.groupBy(splitBrains.values(), ({ ip }) => ip)
   return [...services].flatMap(([key, service]) => {
     const split = service.ips.flatMap((ip) => splits.get(ip) ?? [])[0] ?? buildFindingFromCondition(service, yielded)
     return split === undefined ? [] : [{ service: key, uid: service.uid, reason: split.reason, message: split.message }]
