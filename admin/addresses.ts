@@ -21,7 +21,8 @@ import { listCollection } from "./manifests/cluster.ts"
 const maxAttempts = 5
 
 /**
- * Returns the addresses of all LoadBalancer Services, and the retained addresses of deleted ones. Also works with MetalLB.
+ * Returns the addresses of all LoadBalancer Services, and the addresses that are still reserved for deleted Services. Also works
+ * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
 export async function exportAddresses(cluster: ApiServerClient, namespace: string): Promise<AddressRetentionRecords> {
@@ -33,8 +34,8 @@ export async function exportAddresses(cluster: ApiServerClient, namespace: strin
 }
 
 /**
- * Retains the addresses for their Services, starting at `nowMs` (Unix milliseconds). Never changes a Service. Returns
- * one sentence for each record that was skipped because it conflicts with a current assignment.
+ * Reserves the imported IP addresses for their Services, from `nowMs` (Unix milliseconds) on. Never modifies a Service. Skips
+ * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
 export async function importAddresses(
@@ -66,7 +67,7 @@ export async function importAddresses(
 }
 
 function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // An address is no conflict if the imported file also lists it for the Service that has it now: the Services share it.
+  // Services can share an address. If the imported file also lists an address for its current holder, it is not a conflict.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

@@ -21,8 +21,8 @@ export interface DaemonHistories {
 /** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
 /**
- * The maximum number of filter names in the URL of a history request. With more names, all entries are fetched and filtered
- * locally.
+ * The maximum number of names (Services, addresses, nodes or peers) to filter by in the URL of a history request. With more
+ * names, the CLI fetches all entries and filters them itself.
  */
 const maxNamesInUrl = 40
 
@@ -58,7 +58,10 @@ export async function tryFetchHistory(
   }
 }
 
-/** Returns `name` and, if it names a Service, the Service's addresses. Layer 2 history entries can be found only by address. */
+/**
+ * Returns the terms by which to search the history: `name` and, if it names a Service, that Service's IP addresses. The addresses
+ * are needed because layer 2 history entries do not name the Service.
+ */
 export function listNameAndServiceAddresses(
   name: string,
   entries: readonly HistoryEntryWithSource[],
@@ -69,7 +72,7 @@ export function listNameAndServiceAddresses(
   return [...new Set([name, ...ips])]
 }
 
-/** Removes the history entries that belong to other Services than `name`, such as earlier holders of its address. */
+/** Removes the history entries of all Services except `name`, such as those of Services that had the same address earlier. */
 export const filterHistoryByService = (
   name: string,
   entries: readonly HistoryEntryWithSource[],

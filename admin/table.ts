@@ -2,11 +2,11 @@ import { escapeControlCharacters } from "../common/plain-text.ts"
 
 /** How a table column shrinks in a narrow terminal. */
 export interface ColumnLayout {
-  /** The column may shrink to this width. Absent: its cells are never shortened. */
+  /** The width to which the column may shrink. If it is absent, the column's cells are never shortened. */
   readonly minWidth?: number
   /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
   readonly isOptional?: boolean
-  /** True if the cells are names. Names are shortened in such a way that they stay distinct. */
+  /** True if the column's cells are names. When names are shortened to fit, different names remain distinguishable. */
   readonly hasNames?: boolean
 }
 
@@ -75,13 +75,18 @@ export function truncateLine(input: string, width: number): string {
   return `${isLong ? words : text.slice(0, width - 1)}…`
 }
 
-/** Wraps text at `width` columns. `first` is the prefix of the first line, and `others` of the following lines. */
-export function wrapText(text: string, width: number, first: string, others: string): readonly string[] {
+/** Wraps text at `width` columns, and puts a prefix before each line. */
+export function wrapText(
+  text: string,
+  width: number,
+  firstLinePrefix: string,
+  laterLinePrefix: string,
+): readonly string[] {
   const lines: string[] = []
   for (const word of text.split(/\s+/)) {
     const last = lines.at(-1)
     if (last !== undefined && last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`
-    else lines.push(`${last === undefined ? first : others}${word}`)
+    else lines.push(`${last === undefined ? firstLinePrefix : laterLinePrefix}${word}`)
   }
   return lines
 }

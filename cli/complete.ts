@@ -23,7 +23,7 @@ const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
   lab: "lab",
 }
 
-/** Returns the candidates for the last word. An empty list lets the shell offer files. */
+/** Returns the shell completions for the last word of a command line. If the list is empty, the shell completes file names. */
 export async function listCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const last = words.at(-1) ?? ""
   return (await listCandidates(parseLine(program, words.slice(0, -1)), last)).filter((word) => word.startsWith(last))
@@ -52,7 +52,7 @@ async function listCandidates({ command, pending, values, operands }: Line, last
 /** A parsed command line, without the word that is being completed. */
 interface Line {
   command: Command
-  /** The option that the last word names, if the option still needs its value. */
+  /** The option whose value comes next on the command line. It is set if the last complete word is a flag that takes a value. */
   pending: Option | undefined
   readonly values: Record<string, string>
   readonly operands: string[]

@@ -17,7 +17,10 @@ export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
 export const createTroupeNamespaceOption = (): Option =>
   new Option("--troupe-namespace <name>", "Namespace in which Troupe runs (default: detected)")
 
-/** Adds the options that select a cluster and an installation. `troupeNamespace` is always set when the action runs. */
+/**
+ * Adds the options that select a cluster and Troupe's namespace. If --troupe-namespace is omitted, the namespace is detected
+ * before the command runs.
+ */
 export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
   addClusterOptions(command)
     .addOption(createTroupeNamespaceOption())
@@ -63,12 +66,12 @@ export const addServiceFilterOptions = (command: TroupeCommand): TroupeCommand =
     })
 
 /**
- * Adds hidden -n and -A options to a command that ignores namespaces, as kubectl does for cluster-scoped resources. If -n is
- * not Troupe's namespace, the command warns or fails, depending on `mismatch`.
+ * Adds hidden -n and -A options to a command that does not use namespaces. kubectl accepts them for cluster-scoped resources too.
+ * If -n is not Troupe's namespace, the command warns or fails, as `onOtherNamespace` specifies.
  */
 export const addIgnoredNamespaceOptions = (
   command: TroupeCommand,
-  mismatch: "warn" | "refuse" = "warn",
+  onOtherNamespace: "warn" | "refuse" = "warn",
 ): TroupeCommand =>
   command
     .addOption(new Option("-n, --namespace <name>").hideHelp())
@@ -79,7 +82,7 @@ export const addIgnoredNamespaceOptions = (
       if (namespace === undefined || namespace === troupeNamespace) return
       const message =
         "-n does not apply: this command covers all namespaces. Use --troupe-namespace to name Troupe's namespace."
-      if (mismatch === "refuse") throw new UserError(message)
+      if (onOtherNamespace === "refuse") throw new UserError(message)
       printError(`Warning: ${message}`)
     })
 

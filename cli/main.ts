@@ -22,7 +22,7 @@ async function main(args: readonly string[]): Promise<number> {
   })
   // The scripts of `troupe completion` call this.
   if (args[0] === "__complete") {
-    // An unreachable cluster must not block the shell.
+    // Exit after a timeout, so that an unreachable cluster does not block tab completion in the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()
     for (const word of await listCompletions(program, args.slice(1))) print(word)
     return exitCode.ok

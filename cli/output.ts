@@ -2,7 +2,7 @@ import { stringify } from "yaml"
 import { escapeControlCharacters } from "../common/plain-text.ts"
 import type { OutputFormat } from "./connect-options.ts"
 
-/** Returns true for the formats that programs read. */
+/** Returns true if the output format is JSON or YAML. */
 export const isStructuredOutput = (output: OutputFormat): output is "json" | "yaml" =>
   output === "json" || output === "yaml"
 

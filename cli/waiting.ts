@@ -21,7 +21,7 @@ export function parseTimeoutMs({ timeout }: Pick<WaitOptions, "timeout">): numbe
   return timeoutMs
 }
 
-/** Returns a signal that aborts on Ctrl-C, SIGTERM or SIGHUP. These no longer end the process. */
+/** Returns an AbortSignal that aborts on Ctrl-C, SIGTERM or SIGHUP. After this call, those signals no longer end the process. */
 export function createStopSignal(): AbortSignal {
   const controller = new AbortController()
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(name, () => controller.abort())
@@ -30,11 +30,11 @@ export function createStopSignal(): AbortSignal {
 
 /** Runs `check` once or, with --wait, until it succeeds or the time is up. Returns the last result. */
 export async function repeatUntilOk<T>(
-  waiting: WaitOptions,
+  waitOptions: WaitOptions,
   check: () => Promise<T>,
   isOk: (answer: T) => boolean,
 ): Promise<T> {
-  const endMs = performance.now() + (waiting.wait === true ? parseTimeoutMs(waiting) : 0)
+  const endMs = performance.now() + (waitOptions.wait === true ? parseTimeoutMs(waitOptions) : 0)
   for (;;) {
     const answer = await check()
     if (isOk(answer) || performance.now() >= endMs) return answer

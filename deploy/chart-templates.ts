@@ -1,8 +1,8 @@
 import { type Document, isMap, isScalar, isSeq, parseAllDocuments, parseDocument, visit } from "yaml"
 
 /**
- * Helm template expressions, by placeholder. The chart's templates are generated from the plain manifests: the YAML is edited
- * with these placeholders in it, and the expressions replace them in the printed text.
+ * Maps placeholders to Helm template expressions. The chart's templates are generated from the plain manifests. The generator
+ * first inserts placeholders, which are valid YAML, and replaces them with the expressions after printing.
  */
 const byRelease = {
   "⟨full⟩": '{{ include "troupe.fullName" . }}',
@@ -56,7 +56,10 @@ export function toDeadNodeFencingRbacTemplate(yaml: string): string {
   return `${header}${wrapInCondition(".Values.rbac.create", texts.join(""))}`
 }
 
-/** Generates the webhook template. It is rendered only if a controller serves webhooks, or every pool would be rejected. */
+/**
+ * Generates the Helm template for the validating webhooks. Helm renders it only if the controller serves webhooks. Otherwise, the
+ * API server would reject every IPAddressPool.
+ */
 export function toWebhooksTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {
     label(document)

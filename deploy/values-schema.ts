@@ -33,7 +33,9 @@ export function buildHelmValueKeyTree({ properties }: Schema): unknown {
   )
 }
 
-/** Allows null too. An empty value, as in `tag:`, is null and selects the default. */
+/**
+ * Returns the schema for a type that may also be null. In YAML, an empty value such as `tag:` is null, and selects the default.
+ */
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
 /** Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map. */
 const collection = (type: "array" | "object"): Schema => ({
@@ -137,8 +139,8 @@ const constraints: Readonly<Record<string, Schema>> = {
 const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
 /**
- * Values of MetalLB's chart that are not in Troupe's `values.yaml`, but that the schema must describe because a template or
- * Helm reads them.
+ * The values of MetalLB's chart that Troupe's `values.yaml` omits. The schema must still describe them, because a template or
+ * Helm itself reads them.
  */
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {

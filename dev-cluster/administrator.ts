@@ -36,7 +36,7 @@ async function describePods(kubeconfig: string, namespace: string): Promise<stri
   return `${await kubectl("get", "pods", "--output=wide")}\n${await kubectl("logs", ...last)}`
 }
 
-/** Creates an `ClusterAdminClient` for the kubeconfig at this path. */
+/** Creates a `ClusterAdminClient` for the kubeconfig at this path. */
 export function createClusterAdminClient(kubeconfig: string): ClusterAdminClient {
   const run = async (command: string, args: readonly string[], options: CommandOptions = {}): Promise<string> => {
     const result = await runProgram(command, [`--kubeconfig=${kubeconfig}`, ...args], { timeoutMs: 60_000, ...options })
@@ -63,7 +63,7 @@ export function createClusterAdminClient(kubeconfig: string): ClusterAdminClient
   }
 }
 
-/** Returns false if the command rejects with a UserError. For use in polling. */
+/** Waits for a command. Returns true if it succeeds, and false if it rejects with a UserError. Other errors are rethrown. */
 export async function didCommandSucceed(command: Promise<unknown>): Promise<boolean> {
   try {
     await command

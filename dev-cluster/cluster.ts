@@ -30,7 +30,7 @@ export interface DevCluster extends ClusterAdminClient {
   listControlPlanePrograms(host: string): readonly SupervisedProgram[]
   /** Simulates a power loss: cuts the link, then kills all processes of the node. */
   powerOff(node: string): Promise<void>
-  /** Boots the node with empty disks. Only etcd keeps its data. */
+  /** Starts a powered-off node again. The node loses all its files, except for etcd's data. */
   powerOn(node: string): Promise<void>
   /** Ends all processes, and removes all namespaces, cgroups and files. Idempotent. */
   stop(): Promise<void>

@@ -66,7 +66,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
       await cluster.stop()
     }
   } catch (error) {
-    // An interrupt during the start is not an error.
+    // Ctrl-C while the cluster is starting is not an error.
     if (script === undefined && stopped.signal.aborted && error instanceof UserError) return 0
     throw error
   }
@@ -81,7 +81,7 @@ async function provision(cluster: DevCluster, report: (line: string) => void): P
   report("created the pools, the BGP peer, and a web server on each node")
 }
 
-/** Runs until the user quits. */
+/** Keeps the development cluster running and handles key presses until the user quits. */
 async function runInteractively(
   cluster: DevCluster,
   shouldInstall: boolean,
@@ -108,7 +108,7 @@ async function runInteractively(
   return 0
 }
 
-/** Actions by key. Each returns an optional message to print. */
+/** Maps each keyboard key to its action. An action can return a message to print. */
 type Keys = Readonly<Record<string, () => Promise<string | undefined>>>
 
 /** Runs the action of each pressed key, one after the other. q and Ctrl-C quit. */
@@ -192,5 +192,5 @@ try {
   if (!(error instanceof UserError)) throw error
   process.stderr.write(`cluster: ${error.message}\n`)
 }
-// After an interrupt, do not wait for a running build.
+// Exit explicitly, so that a build that is still running after Ctrl-C does not keep the process alive.
 process.exit(code)

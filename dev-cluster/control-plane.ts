@@ -26,9 +26,12 @@ const getNodeUser = (node: DevClusterNode): string => `system:node:${node.name}`
 export interface ControlPlane {
   /** Where the API server listens, as seen from the hosts of the cluster. */
   readonly server: { readonly host: string; readonly port: number }
-  /** Returns the control plane's programs on a host. In a stacked cluster they are named like `node-1-etcd`. */
+  /**
+   * Returns the control plane programs that run on a host. If the control plane runs on the nodes (stacked topology), each name
+   * starts with the node's name, as in `node-1-etcd`.
+   */
   listPrograms(host: string): readonly SupervisedProgram[]
-  /** Writes a node's kubeconfigs, which starts its kubelet and kube-proxy. */
+  /** Writes the kubeconfigs of a node. The node waits for these files before it starts its kubelet and kube-proxy. */
   writeNodeKubeconfigs(node: DevClusterNode): void
   /** Starts kube-controller-manager and kube-scheduler. Call it when the API server is ready. */
   startControllers(): void

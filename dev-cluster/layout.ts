@@ -1,6 +1,9 @@
 import { type LabHost, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
 
-/** The lab's layout, plus a control-plane host and Pod CIDRs for each node. */
+/**
+ * The hosts and addresses of the development cluster. It extends the layout of `troupe lab` with a control plane host and Pod
+ * CIDRs.
+ */
 export interface DevClusterLayout extends LabLayout {
   readonly controlPlane: LabHost
   readonly nodes: readonly DevClusterNode[]

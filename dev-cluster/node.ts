@@ -17,8 +17,8 @@ export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): stri
 export function prepareNodeProcess(
   cluster: DevClusterLayout,
   host: DevClusterNode,
-  programs: string,
-  images: string,
+  programDirectory: string,
+  imageDirectory: string,
 ): SupervisedProgram {
   const directory = `${cluster.directory}/${host.name}`
   fs.mkdirSync(`${directory}/cni`, { recursive: true })
@@ -29,8 +29,8 @@ export function prepareNodeProcess(
     NAMESPACE: host.namespace,
     CGROUP: getNodeCgroupPath(cluster, host.name),
     DIRECTORY: cluster.directory,
-    PROGRAMS: programs,
-    IMAGES: images,
+    PROGRAMS: programDirectory,
+    IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
   return { name: host.name, ...withParentDeathSignal("env", [...variables, script]) }

@@ -57,8 +57,8 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
 }
 
 /**
- * Returns true if an earlier request from the same source port failed. Its conntrack entry sends the new one to the
- * same Pod.
+ * Returns true if an earlier request from the same TCP source port failed. The conntrack entry of that request sends the new
+ * request to the same Pod.
  */
 export const reusesFailedSourcePort = (
   { sourcePort, atMs }: PollingRequestResult,

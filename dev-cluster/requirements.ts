@@ -17,16 +17,16 @@ const packages = {
 }
 
 /**
- * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `more` lists additional
- * required programs with their Debian packages.
+ * Returns what this machine lacks to run the development cluster, such as "needs root", or undefined. `extraPrograms` lists
+ * additional required programs with their Debian packages.
  */
 export async function findMissingDevClusterRequirements(
-  more: Readonly<Record<string, string>> = {},
+  extraPrograms: Readonly<Record<string, string>> = {},
 ): Promise<string | undefined> {
   if (process.platform !== "linux") return "needs Linux"
   if (process.getuid?.() !== 0) return "needs root"
   const missing: string[] = []
-  for (const [requirement, inPackage] of Object.entries({ ...packages, ...more })) {
+  for (const [requirement, inPackage] of Object.entries({ ...packages, ...extraPrograms })) {
     const exists = requirement.startsWith("/") ? fs.existsSync(requirement) : await isProgramInstalled(requirement)
     if (!exists) missing.push(inPackage)
   }

@@ -1,4 +1,5 @@
-// The parts that only a stacked control plane needs: etcd membership, a shared certificate and a load balancer.
+// Helpers for a stacked control plane, in which etcd and the API server run on several nodes. They set up the etcd cluster, a
+// shared certificate and a load balancer for the API servers.
 import fs from "node:fs"
 import { UserError } from "../common/user-error.ts"
 import type { LabHost } from "../lab/layout.ts"
@@ -7,7 +8,9 @@ import type { DevClusterLayout } from "./layout.ts"
 
 export const apiServerPort = 6443
 
-/** The additional programs that a stacked control plane needs, with their Debian packages. */
+/**
+ * The additional programs, with their Debian packages, that are needed to run the control plane on the nodes (stacked topology).
+ */
 export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
@@ -22,7 +25,9 @@ export async function runShellOnHost({ name, namespace }: LabHost, script: strin
   return out
 }
 
-/** Sends the client's new connections to the control-plane address to one API server, as a load balancer would. */
+/**
+ * Acts as the control plane's load balancer: forwards new API connections from the host `client` to the API server on `server`.
+ */
 export async function routeClientToApiServer(
   { controlPlane }: DevClusterLayout,
   client: LabHost,
@@ -33,7 +38,10 @@ export async function routeClientToApiServer(
   await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
-/** Clears sockets, conntrack entries and kube-proxy's rules, which outlive a node's processes but not a real reboot. */
+/**
+ * Clears a node's sockets, conntrack entries and kube-proxy rules, as a real reboot would. Killing its processes leaves them
+ * behind.
+ */
 export async function resetNetworkState(host: LabHost): Promise<void> {
   await runShellOnHost(
     host,

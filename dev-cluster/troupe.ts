@@ -87,7 +87,7 @@ export function buildDemoDeployment(replicas: number): LabKubernetesObject {
   }
 }
 
-/** Creates a dual-stack Service for the application and waits for its addresses. */
+/** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
   await cluster.apply([buildService(name, pool, true)])
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {

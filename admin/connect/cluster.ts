@@ -16,11 +16,11 @@ import { UserError } from "../../common/user-error.ts"
 export interface ClusterOptions {
   readonly kubeconfig?: string
   readonly context?: string
-  /** Name of a lab on this machine. */
+  /** The name of a lab, a local test environment that `troupe lab` runs on this machine. */
   readonly lab?: string
 }
 
-/** A selected cluster. Without `kubeconfig`, kubectl's default applies. */
+/** The cluster that a command connects to. If `kubeconfig` is absent, kubectl's default kubeconfig is used. */
 export interface ClusterSelection {
   readonly lab?: string
   readonly kubeconfig?: string
@@ -74,8 +74,8 @@ function readCurrentContext(file: string): string | undefined {
 }
 
 /**
- * Selects the kubeconfig in a lab's directory. `npm run cluster` creates the same kind of directory for a real Kubernetes
- * cluster, so the result has `lab` set only if the directory holds the API socket of a lab.
+ * Returns the kubeconfig path of a lab (a local test environment). Omits `lab` from the result if the directory has no lab API
+ * socket, which is the case for a real Kubernetes cluster from `npm run cluster`.
  */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)

@@ -12,7 +12,7 @@ import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
-/** A controller or speaker with its debug endpoint. */
+/** A controller or speaker process, and the endpoint at which it serves debug requests. */
 export interface Daemon {
   /** The node name of a speaker, or the Pod name of a controller. It is empty if the daemon was selected by socket or address. */
   readonly name: string
@@ -29,7 +29,7 @@ export interface DaemonSelectionOptions extends ClusterOptions {
   readonly address?: string
 }
 
-/** The selected daemons. `lab` is set if they belong to a lab. */
+/** The controllers and speakers that the options select. `lab` is set if they run in a lab (a local test environment). */
 export interface FoundDaemons {
   readonly daemons: readonly Daemon[]
   /** One message for each Pod that is not running. */
@@ -38,8 +38,8 @@ export interface FoundDaemons {
 }
 
 /**
- * Runs `use` with the selected daemons: one by socket or address, or those of a lab or cluster. In a Pod or without a
- * cluster, selects the local speaker.
+ * Finds the controllers and speakers that the options select, and calls `use` with them. The options name either one daemon (by
+ * socket or address) or a lab or cluster. Inside a Pod, or without a cluster, the speaker on this machine is used.
  * @throws {UserError} if none is found.
  */
 export async function withSelectedDaemons<T>(
@@ -133,7 +133,7 @@ const readTokenFromEnvironment: DebugTokenSource = async () => process.env["TROU
 
 const tokenReuseMs = 60_000
 
-/** Requests a token on first use, and shares it among all speakers for a minute. */
+/** Returns a function that requests a bearer token for the speakers' debug endpoints. The token is cached for a minute. */
 function createDebugTokenSource(cluster: ApiServerClient, namespace: string): DebugTokenSource {
   let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
   return async () => {

@@ -14,15 +14,18 @@ import { UserError } from "../../common/user-error.ts"
 import { describeSystemError } from "../../common/output.ts"
 
 /**
- * A daemon's debug socket, its health port, or a forwarded connection to that port. All requests in this file throw a
- * UserError if they fail.
+ * Where to send a daemon's debug requests: a Unix socket path, the host and port of its health server, or a port-forwarded
+ * connection. All requests in this file throw a UserError if they fail.
  */
 export type DebugEndpoint =
   | string
   | { readonly host: string; readonly port: number; readonly token?: DebugTokenSource }
   | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: DebugTokenSource }
 
-/** Returns the bearer token for capture and probes, if there is one. Rejects with a UserError if the user lacks the right. */
+/**
+ * Returns the bearer token, if any, that authorizes packet captures and network probes on a speaker. Rejects with a UserError if
+ * the user lacks the RBAC permission.
+ */
 export type DebugTokenSource = () => Promise<string | undefined>
 
 /** The response of `GET /debug/actors`. */
@@ -34,20 +37,21 @@ export interface ActorsResponse {
 }
 
 /** Reads a daemon's version, actor tree and counters. */
-export const fetchActorTree = (at: DebugEndpoint): Promise<ActorsResponse> => requestJson(at, "GET", "/debug/actors")
+export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
+  requestJson(endpoint, "GET", "/debug/actors")
 
 /**
- * Reads the status of a speaker with all pages of the Services that `query` selects; by default with none. Returns null if
- * the speaker did not answer in time.
+ * Fetches a speaker's status. `query` selects which Services to include, and by default none are. Follows pagination. Returns
+ * null if the speaker did not answer in time.
  */
 export async function fetchSpeakerStatus(
-  at: DebugEndpoint,
+  endpoint: DebugEndpoint,
   query: SpeakerStatusQuery = { services: "none" },
 ): Promise<SpeakerStatus | null> {
   const services: ServiceAnnouncementStatus[] = []
   const parameters = new URLSearchParams({ ...query })
   for (;;) {
-    const page = await requestJson<SpeakerStatus | null>(at, "GET", `/debug/status?${parameters.toString()}`)
+    const page = await requestJson<SpeakerStatus | null>(endpoint, "GET", `/debug/status?${parameters.toString()}`)
     if (page === null) return null
     services.push(...page.services)
     if (page.continue === undefined) return { ...page, services }
@@ -56,32 +60,35 @@ export async function fetchSpeakerStatus(
 }
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
-export const fetchBgpRoutes = (at: DebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
-  requestJson(at, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
-
-/** Asks the controller whether `node` and the unreachable nodes count as dead. Returns null if the controller timed out. */
-export const fetchDeadNodes = (at: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
-  requestJson(at, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
+export const fetchBgpRoutes = (endpoint: DebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
+  requestJson(endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /**
- * Crashes an actor.
+ * Asks the controller whether it considers `node`, and any unreachable nodes, to be dead. Returns null if the controller timed
+ * out.
+ */
+export const fetchDeadNodes = (endpoint: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
+  requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
+
+/**
+ * Makes one actor of a daemon crash.
  * @throws {UserError} if it does not exist or the daemon forbids it.
  */
-export async function killActor(at: DebugEndpoint, path: string): Promise<void> {
-  await sendRequest(at, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
+export async function killActor(endpoint: DebugEndpoint, path: string): Promise<void> {
+  await sendRequest(endpoint, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
 }
 
 /**
- * Reads or changes the drain state. Changes need the debug socket.
+ * Drains or undrains a speaker, or reads its drain status. Draining and undraining work only over the speaker's Unix socket.
  * @throws {UserError} if the speaker refuses.
  */
 export async function requestDrain(
-  at: DebugEndpoint,
+  endpoint: DebugEndpoint,
   operation: "status" | "drain" | "undo",
   isForced: boolean,
 ): Promise<DrainStatus> {
   const method = { status: "GET", drain: "POST", undo: "DELETE" }[operation]
-  return requestJson(at, method, `/debug/drain${isForced ? "?force=true" : ""}`)
+  return requestJson(endpoint, method, `/debug/drain${isForced ? "?force=true" : ""}`)
 }
 
 /**
@@ -89,7 +96,7 @@ export async function requestDrain(
  * @throws {UserError} if the speaker refuses or does not respond.
  */
 export async function requestServiceProbes(
-  at: DebugEndpoint,
+  endpoint: DebugEndpoint,
   service: string,
   probeNames: readonly ProbeName[],
   targets: ProbeRequestOptions = {},
@@ -97,35 +104,41 @@ export async function requestServiceProbes(
 ): Promise<NodeProbeResults> {
   const query = new URLSearchParams({ service, probes: probeNames.join() })
   for (const [name, value] of Object.entries(targets)) query.set(name, String(value))
-  return requestJson(at, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
+  return requestJson(endpoint, "POST", `/debug/probe?${query.toString()}`, probeTimeoutMs, signal)
 }
 
 /** The timeout of a probe request. It is long, because a probe may have to wait for the speaker's ARP rate limit. */
 const probeTimeoutMs = 30_000
 
-/** Returns the frames captured since the last request with the same `id`. */
-export async function fetchCapturedFrames(at: DebugEndpoint, id: string, address: string): Promise<CapturedFrames> {
+/**
+ * Returns the Ethernet frames that a speaker has captured for `address` since the previous request with the same capture `id`.
+ */
+export async function fetchCapturedFrames(
+  endpoint: DebugEndpoint,
+  id: string,
+  address: string,
+): Promise<CapturedFrames> {
   const query = new URLSearchParams({ id, address })
-  return requestJson(at, "POST", `/debug/capture?${query.toString()}`)
+  return requestJson(endpoint, "POST", `/debug/capture?${query.toString()}`)
 }
 
 /** Selects entries of a daemon's history. */
 export interface HistoryFetchOptions {
   /** Addresses, Services, nodes or BGPPeers to filter by. An empty list selects all entries. */
   readonly subjects: readonly string[]
-  /** Includes the recorded inputs of decisions. */
+  /** If true, the response also has the inputs of each allocation and announcement decision, which are needed to replay it. */
   readonly includesFacts?: boolean
   readonly sinceMs?: number
-  /** The continuation token `next` of an earlier response. */
+  /** Fetches only the entries after an earlier response. Pass the `next` token of that response. */
   readonly after?: string
-  /** How long to wait if there is no new entry. */
+  /** How long the daemon waits for a new history entry before it responds without one (long polling). */
   readonly waitSeconds?: number
   readonly signal?: AbortSignal
 }
 
 /** Reads a daemon's history. */
 export async function fetchHistory(
-  at: DebugEndpoint,
+  endpoint: DebugEndpoint,
   { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
 ): Promise<FetchedHistory & { readonly history: DebugHistoryResponse }> {
   const query = new URLSearchParams()
@@ -136,7 +149,7 @@ export async function fetchHistory(
   if (waitSeconds > 0) query.set("wait", String(waitSeconds))
   const requestedAtMs = Date.now()
   const timeoutMs = defaultTimeoutMs + waitSeconds * 1000
-  const body = await sendRequest(at, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
+  const body = await sendRequest(endpoint, "GET", `/debug/history?${query.toString()}`, timeoutMs, signal)
   return { requestedAtMs, receivedAtMs: Date.now(), history: JSON.parse(body) as DebugHistoryResponse }
 }
 

@@ -2,7 +2,7 @@ import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
 
-/** Returns true if the name is safe in paths and in names of network namespaces. */
+/** Returns true if the text is a valid lab name, which must be safe to use in file paths and network namespace names. */
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
 /** The environment variable that overrides `getLabRootDirectory`. */
@@ -20,7 +20,10 @@ export function getLabRootDirectory(): string {
   }
 }
 
-/** Returns false if `getLabRootDirectory` is missing or belongs to another user, who could plant a kubeconfig there. */
+/**
+ * Returns true if the parent directory of the labs exists and belongs to this user. Another owner could put a malicious
+ * kubeconfig there.
+ */
 export const isLabRootTrusted = (): boolean =>
   getLabRootDirectory() === "/run" ||
   fs.lstatSync(getLabRootDirectory(), { throwIfNoEntry: false })?.uid === (process.getuid?.() ?? 0)
@@ -65,7 +68,7 @@ export function readProcessStartTicks(pid: number): number {
   return Number(afterName.split(" ")[19])
 }
 
-/** Lists the names of the labs that run on this machine. */
+/** Returns the names of the labs (local test environments from `troupe lab`) that are running on this machine. */
 export function listRunningLabs(): string[] {
   return (isLabRootTrusted() ? fs.readdirSync(getLabRootDirectory()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])

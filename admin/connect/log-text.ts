@@ -10,7 +10,7 @@ export async function readStreamTail(
     total += chunk.length
     kept.push(chunk)
     bytes += chunk.length
-    // Trim in large steps, since a log can have gigabytes.
+    // Drop old data only after twice the limit is buffered. Trimming after every chunk would be slow for a log of gigabytes.
     if (bytes > 2 * limitBytes) {
       kept = [Buffer.concat(kept).subarray(-limitBytes)]
       bytes = limitBytes

@@ -47,9 +47,9 @@ export function createServiceFilter({
 }
 
 /**
- * Selects Services by NAME, NAMESPACE/NAME or address; without a name, all LoadBalancer Services in the scope. Several Services
- * can share an address or, with -A, a name. A plain NAME is looked up in `defaultNamespace` unless -n or -A is given.
- *
+ * Selects Services by NAME, NAMESPACE/NAME or IP address. Without `name`, selects all LoadBalancer Services that match -n, -A and
+ * -l. An address can match several Services, and so can a NAME with -A. Without -n or -A, a NAME is looked up in
+ * `defaultNamespace`.
  * @throws {UserError} if `name` matches no Service.
  */
 export function selectServices(

@@ -18,7 +18,7 @@ export interface ResourceArgument {
   readonly name?: string
 }
 
-/** Parses a spelling such as `svc`. Returns undefined if the word is not a resource type. */
+/** Parses a resource type or its abbreviation, such as `svc`. Returns undefined if the word is not a resource type. */
 export const parseResourceType = (word: string): ResourceType | undefined =>
   (Object.keys(resourceTypeNames) as ResourceType[]).find((type) =>
     resourceTypeNames[type].some((name) => name === word.toLowerCase()),

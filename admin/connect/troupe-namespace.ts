@@ -6,7 +6,7 @@ import { listCollection } from "../manifests/cluster.ts"
 import { type ClusterOptions, withCluster } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"
 
-/** The namespace of the manifests, which is the same as MetalLB's. */
+/** The namespace in which Troupe is installed by default. It is the same as MetalLB's. */
 export const defaultTroupeNamespace = "metallb-system"
 
 const timeoutMs = 10_000
@@ -41,7 +41,7 @@ async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly
   const signal = AbortSignal.timeout(timeoutMs)
   const limited: Pick<ApiServerClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
   let listed = await listCollection(limited, daemonSetCollection)
-  // A user without cluster-wide rights may still read the namespace of the context.
+  // A user without cluster-wide RBAC permissions may still be allowed to read the namespace of the kubeconfig context.
   if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
   if ("failure" in listed) return []
   const all = listed.objects.filter(runsSpeaker).map((object) => asString(getObjectAt(object, "metadata")["namespace"]))

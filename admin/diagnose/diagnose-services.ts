@@ -24,7 +24,7 @@ export interface DiagnoseRequest extends ClusterOptions {
   readonly from?: string
   /** Whether to probe the network. If it is false, the diagnosis only reads the cluster's state. */
   readonly probe?: boolean
-  /** Ends the probes early. The Services that are left have the state `unknown`. */
+  /** Cancels the network probes. Services that have not been probed yet get the state `unknown`. */
   readonly signal?: AbortSignal
   readonly onProgress?: (done: number, total: number) => void
 }

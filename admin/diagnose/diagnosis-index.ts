@@ -60,7 +60,7 @@ export interface DiagnosisInputIndex extends Pick<DiagnosisInput, "configuration
   readonly getInput: (service: ServiceKey) => DiagnosisInput | undefined
 }
 
-/** Prepares the diagnosis of any Service of the cluster. Shared facts are computed once. */
+/** Returns an index that provides the diagnosis input for each Service. Data that all Services share is computed only once. */
 export function buildDiagnosisInputIndex(gathered: ObservedClusterState): DiagnosisInputIndex {
   const { objects, installNamespace, loadBalancerClass, statuses, silent, controller, client, nowMs } = gathered
   const facts = buildClusterFacts(objects, installNamespace)
@@ -128,7 +128,7 @@ export function buildDiagnosisInputIndex(gathered: ObservedClusterState): Diagno
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []
-      // Older history belongs to a deleted Service with the same name or address.
+      // Ignore history from before the Service was created. It belongs to a deleted Service with the same name or address.
       const ageMs =
         nowMs - (Date.parse(asString(getObjectAt(manifests.get(key), "metadata")["creationTimestamp"])) || 0)
       const historyKeys = [

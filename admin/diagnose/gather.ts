@@ -17,12 +17,12 @@ import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
 /**
- * The maximum number of speakers that are asked for their decisions on all Services. For the other speakers, the decisions are
- * computed locally.
+ * The maximum number of speakers that are asked for their announcement status of every Service. For the remaining speakers, the
+ * CLI predicts the announcements from the Kubernetes objects.
  */
 const maxFullStatuses = 8
 
-/** Selects the installation whose state is read. */
+/** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
 export interface GatherClusterOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
@@ -37,7 +37,7 @@ export interface GatheredClusterState extends ObservedClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
-  /** Describes each source that could not be read. */
+  /** One message for each data source of the diagnosis that could not be read. */
   readonly unread: readonly string[]
   /** Why no speaker could be reached. */
   readonly unreachable?: string
@@ -95,8 +95,8 @@ export async function gatherClusterState(
 }
 
 /**
- * Returns false for a list error that does not affect the diagnosis. No check depends on ServiceCIDRs, and
- * BGPSessionStates are not needed if speakers have reported their sessions.
+ * Returns true if a failure to list a resource affects the diagnosis. ServiceCIDRs are never needed. BGPSessionStates are needed
+ * only if no speaker has reported its status.
  */
 const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
   !warning.startsWith("cannot list servicecidrs") &&

@@ -8,9 +8,12 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { requestServiceProbes } from "../connect/debug-client.ts"
 
-/** Minimum time between a node's ARP or NDP packets. It also keeps probes below the speaker's 10 requests a second. */
+/**
+ * The minimum time between the ARP or NDP probes of one node. It also keeps the CLI within the speaker's limit of 10 probe
+ * requests per second.
+ */
 const packetIntervalMs = 150
-/** The maximum number of Services that one node probes at a time. It bounds the queue at the speaker's rate limit. */
+/** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4
 const maxBusyRetries = 5
 
@@ -30,8 +33,8 @@ export class ServiceProbeRunner {
   }
 
   /**
-   * Runs the network probes for one Service, after waiting until the nodes involved have capacity. If `shouldCountRequests` is
-   * set, also counts the requests that reached the announcing node.
+   * Runs the network probes for one Service. First waits until the nodes involved can take another probe. If
+   * `shouldCountRequests` is true, also counts the ARP and NDP requests that reached the announcing node.
    */
   async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
     const finished = Promise.withResolvers<void>()
@@ -111,8 +114,8 @@ export class ServiceProbeRunner {
 }
 
 /**
- * Returns how many requests the announcing node received between two readings of its counters. Returns an empty list if a
- * reading is missing.
+ * Returns how many ARP and NDP requests the announcing node received between two readings of its counters. Returns an empty list
+ * if a reading is missing.
  */
 function subtractCounters(before: NodeProbeResults, after: NodeProbeResults): readonly NodeProbeResults[] {
   const [old, now] = [before.answers.receivedRequests, after.answers.receivedRequests]
@@ -123,7 +126,7 @@ function subtractCounters(before: NodeProbeResults, after: NodeProbeResults): re
       const earlier = old.observation
         .find(({ address }) => address === counts.address)
         ?.probes.find((probe) => probe.mac === count.mac && probe.interface === count.interface)
-      // A lower count means that the counters were reset.
+      // If the count is lower than in the earlier reading, the speaker's counters were reset in between.
       if (earlier === undefined || earlier.byBroadcast > count.byBroadcast) return count
       return {
         ...count,

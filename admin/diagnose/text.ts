@@ -40,23 +40,23 @@ function formatByReason(
 }
 
 /** Describes the broken Services, with one line for each cause. */
-export const formatDiagnosisFailures = (all: readonly Diagnosis[]): readonly string[] =>
+export const formatDiagnosisFailures = (diagnoses: readonly Diagnosis[]): readonly string[] =>
   formatByReason(
-    all.filter(({ state }) => state === "broken"),
+    diagnoses.filter(({ state }) => state === "broken"),
     "are broken",
     ({ reason }) => reason,
   )
 
-/** Formats the failures, the untested Services, the warnings and a summary line. */
-export function describeDiagnoses(all: readonly Diagnosis[], width: number, isVerbose: boolean): string {
-  if (all.length === 0) return "No LoadBalancer Services found. Nothing was tested."
-  const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(all, ({ state }) => state)
+/** Formats the output of `troupe diagnose` for several Services: failures, untested Services, warnings and a summary line. */
+export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number, isVerbose: boolean): string {
+  if (diagnoses.length === 0) return "No LoadBalancer Services found. Nothing was tested."
+  const { works = [], broken = [], unknown = [], unmanaged = [] } = Object.groupBy(diagnoses, ({ state }) => state)
   const details = isVerbose
-    ? all.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
+    ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
-        ...formatDiagnosisFailures(all),
+        ...formatDiagnosisFailures(diagnoses),
         ...formatByReason(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
-        ...formatWarnings(all),
+        ...formatWarnings(diagnoses),
       ]
   const counts = (
     [
@@ -71,7 +71,7 @@ export function describeDiagnoses(all: readonly Diagnosis[], width: number, isVe
   const hint = isVerbose
     ? []
     : broken.slice(0, 1).map(({ service }) => `For details, run: troupe diagnose service ${service}`)
-  return [...details, `${pluralize(all.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
+  return [...details, `${pluralize(diagnoses.length, "Service")}: ${counts.join(", ")}.${limits}`, ...hint].join("\n")
 }
 
 const maxWarnings = 5

@@ -125,7 +125,7 @@ function toConfigurationFinding(
   const { object, field, text, isTransient = false, other } = error
   const isMissing = isTransient && !isComplete
   const hint = isMissing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
-  // Secrets are seldom stored with the manifests.
+  // A missing Secret is only a warning, because users seldom keep Secrets in the same files as their manifests.
   const isSecretReference = field === "passwordSecret" || field === "metadata.annotations"
   const severity = isMissing && isSecretReference ? "warning" : "error"
   const located = findManifest({ ...object, namespace: installNamespace })

@@ -35,22 +35,25 @@ const pageSize = 500
 const maxPages = 400
 
 /**
- * Connects to the cluster, and lists the objects that address allocation and announcement depend on. `more` names further
- * collections, which are optional.
+ * Connects to the cluster, and lists the objects that address allocation and announcement depend on. Also tries to list
+ * `extraCollections`, but does not fail if it cannot.
  * @throws {UserError} if the connection or an essential list fails.
  */
 export const connectAndListClusterObjects = (
   options: ClusterOptions,
   installNamespace: string,
-  parts: "everything" | "configuration",
-  more: readonly ResourceCollection[] = [],
+  scope: "everything" | "configuration",
+  extraCollections: readonly ResourceCollection[] = [],
 ): Promise<ClusterObjects> =>
-  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, parts, more))
+  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
 
-/** Returns the essential and the optional collections that decisions depend on. */
-export function listCollectionsToRead(installNamespace: string, parts: "everything" | "configuration") {
+/**
+ * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
+ * required, and the `useful` ones are optional.
+ */
+export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
-  return parts === "everything"
+  return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
         useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
@@ -65,11 +68,11 @@ export function listCollectionsToRead(installNamespace: string, parts: "everythi
 export async function listClusterObjects(
   cluster: ApiServerClient,
   installNamespace: string,
-  parts: "everything" | "configuration",
-  more: readonly ResourceCollection[] = [],
+  scope: "everything" | "configuration",
+  extraCollections: readonly ResourceCollection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: optional } = listCollectionsToRead(installNamespace, parts)
-  const useful = [...optional, ...more]
+  const { essential, useful: optional } = listCollectionsToRead(installNamespace, scope)
+  const useful = [...optional, ...extraCollections]
   const listAll = (collections: readonly ResourceCollection[]) =>
     Promise.all(collections.map((collection) => listCollection(cluster, collection)))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
@@ -95,8 +98,8 @@ export type CollectionListResult =
   | { readonly resource: string; readonly failure: string }
 
 /**
- * Lists all pages of a collection. A kind that is not installed is empty. With `hasExactIntegers`, unsafe integers become
- * BigInt.
+ * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
+ * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
  */
 export async function listCollection(
   cluster: Pick<ApiServerClient, "request">,
@@ -133,7 +136,7 @@ export async function listCollectionOrThrow(
   return listed.objects
 }
 
-/** Names the RBAC right to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
+/** Describes the RBAC permission needed to list a collection, such as "list ipaddresspools.metallb.io in namespace lb". */
 function listRight({
   path,
   resource,

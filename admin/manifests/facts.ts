@@ -21,7 +21,7 @@ import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { hasIgnoreExcludeLbFlag } from "./load-balancer-class.ts"
 import { getObjectId, isMetalLBResource, type KubernetesObjectId, type KubernetesObjectMap } from "./objects.ts"
 
-/** A snapshot of all inputs to allocation and announcement decisions. */
+/** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
 export interface ClusterFacts {
   readonly services: ReadonlyMap<ServiceKey, ServiceFacts>
   readonly endpoints: ReadonlyMap<ServiceKey, EndpointFacts>

@@ -24,7 +24,7 @@ export function getObjectId(object: JsonObject, installNamespace: string): Kuber
   return { kind, namespace: clusterScoped.has(kind) ? "" : declared || fallback, name: asString(metadata["name"]) }
 }
 
-/** Returns the key of an object in an `KubernetesObjectMap`. */
+/** Returns the key of an object in a `KubernetesObjectMap`. */
 export const toObjectKey = ({ kind, namespace, name }: KubernetesObjectId): string => `${kind} ${namespace}/${name}`
 
 /** Formats an ID for output: `IPAddressPool metallb-system/blue`. */

@@ -166,7 +166,7 @@ function createLineFinder({ contents, range }: Document.Parsed, counter: LineCou
   return (path) => Math.max(1, counter.linePos(findOffset(contents, path) ?? range[0]).line)
 }
 
-/** Returns the offset of the deepest existing key on the path. */
+/** Returns the position in the YAML text of a field such as `spec.addresses[0]`, or of its closest parent that exists. */
 function findOffset(node: Node | null, path: string): number | undefined {
   if (path === "") return node?.range?.[0]
   if (isSeq(node)) {

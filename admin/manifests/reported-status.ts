@@ -6,7 +6,10 @@ import {
 } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kubernetes/client/json.ts"
 
-/** The state that speakers report in status objects. It reflects the active configuration, which may not be the newest. */
+/**
+ * The BGP sessions and announcements that speakers report in status resources. They reflect the configuration that the speakers
+ * use, which may be older than the one in the cluster.
+ */
 export interface SpeakerReportedStatus {
   readonly sessions: readonly ReportedBgpSession[]
   readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
@@ -30,7 +33,7 @@ export interface ReportedAnnouncements {
   readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
 }
 
-/** Returns the collections of the speakers' status objects. */
+/** Returns the API collections of the status resources that speakers write, such as BGPSessionState. */
 export const listStatusCollections = (installNamespace: string): readonly ResourceCollection[] => [
   bgpSessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),

@@ -38,8 +38,8 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
   text === unrenderedPatchMessage || text === unrenderedTemplateMessage
 
 /**
- * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables.
- * `nearby` holds the kustomization files from the manifests' directories, which show which files are patches.
+ * Separates complete objects from documents that must be rendered first: patches, templates and objects with variables. `nearby`
+ * holds the kustomization files near the manifests. They are used to recognize patches.
  */
 export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,

@@ -19,7 +19,10 @@ interface PoolSelection {
 const selectsAllPools = ({ ipAddressPools = [], ipAddressPoolSelectors = [] }: PoolSelection): boolean =>
   ipAddressPools.length + ipAddressPoolSelectors.length === 0
 
-/** Finds dangling references, which MetalLB silently ignores, unadvertised pools and unknown annotations. */
+/**
+ * Warns about references to missing objects (which MetalLB silently ignores), pools that nothing advertises, and unknown
+ * annotations.
+ */
 export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<ConfigurationWarning> {
   const pools = new Set(facts.pools.map(({ name }) => name))
   const peers = new Set(facts.peers.map(({ name }) => name))

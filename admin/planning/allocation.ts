@@ -28,7 +28,7 @@ export interface SimulatedReconcile {
 }
 
 interface SimulatedService {
-  /** The Service, with the status and annotations from the latest decision. */
+  /** The Service, with the status and annotations from its latest simulated reconcile. */
   facts: ServiceFacts
   last: AllocationVerdict | undefined
 }
@@ -37,18 +37,24 @@ interface SimulationOptions {
   readonly loadBalancerClass: string
   readonly namespace: string
   /**
-   * The cluster's objects. The simulator reads retained addresses and address conflicts from the controller's ConfigMaps among
-   * them.
+   * The cluster's objects. They include the controller's ConfigMaps, which list the addresses that are reserved for deleted
+   * Services and the addresses that have a conflict.
    */
   readonly objects?: KubernetesObjectMap
 }
 
 /** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
 const maxReconcilesPerService = 50
-/** The clock of the simulation. It is the latest possible time, so a simulated address release is newer than any stored one. */
+/**
+ * The current time in the simulation. It is the largest possible value, so that an address released in the simulation always
+ * counts as released later than one in the real cluster.
+ */
 const nowMs = Number.MAX_SAFE_INTEGER
 
-/** Simulates the controller's allocator without actors, with the same decision functions in the same order. */
+/**
+ * Simulates the controller's IP address allocation in memory. It calls the controller's own allocation functions in the same
+ * order.
+ */
 export class AllocationSimulator {
   readonly #services = new Map<ServiceKey, SimulatedService>()
   readonly #options: SimulationOptions
@@ -61,7 +67,8 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // After `troupe addresses import`, the ConfigMap may have no `retention` key yet. Assume the default of 168h then.
+    // After `troupe addresses import`, the ConfigMap may not state yet how long addresses stay reserved. Assume the default,
+    // 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
       readConfigMap(addressRetentionConfigMapName)
     this.#options = options
@@ -89,7 +96,7 @@ export class AllocationSimulator {
     return []
   }
 
-  /** Adds or changes a Service, and queues it for `settle`. */
+  /** Adds or updates a Service in the simulation, and queues it. The next call of `settle` reconciles it. */
   updateService(facts: ServiceFacts): void {
     const { key } = facts
     const { loadBalancerClass } = this.#options
@@ -106,8 +113,8 @@ export class AllocationSimulator {
   }
 
   /**
-   * Reconciles the queued Services until the queue is empty. With `expectsPools`, a Service stays queued if its previous
-   * address is retained for it and that address's pool does not exist yet.
+   * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
+   * then stays queued if its reserved previous address belongs to a pool that does not exist yet.
    */
   settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
     const results: SimulatedReconcile[] = []
@@ -136,7 +143,7 @@ export class AllocationSimulator {
     return results
   }
 
-  /** Returns the controller's decision for a Service without changing the simulation. */
+  /** Returns the addresses that the controller would allocate to a Service, with the reasons. Does not change the simulation. */
   preview(service: ServiceFacts): AllocationVerdict {
     const assignment = this.#table.getAssignment(service.key)
     const verdict = this.#decide(service)

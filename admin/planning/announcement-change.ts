@@ -52,7 +52,7 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
 
 type Routes = ServiceAnnouncers["bgp"]
 
-/** Returns the routes that are not in `others`, compared per peer. */
+/** Returns the BGP routes that are in `routes` but not in `others`. A route is identified by its node, prefix and peer. */
 const subtractRoutes = (routes: Routes, others: Routes): Routes => {
   const toKey = ({ node, prefix }: Routes[number], peer: string) => `${node} ${prefix} ${peer}`
   const known = new Set(others.flatMap((route) => route.peers.map((peer) => toKey(route, peer))))
@@ -68,7 +68,7 @@ const groupRoutes = (routes: Routes): readonly PlannedBgpRoute[] =>
     return first ? [{ prefix: first.prefix, peers: first.peers, nodes: same.map(({ node }) => node) }] : []
   })
 
-/** Explains the layer 2 result: why the leader announces the address or, if there is no leader, why each node does not. */
+/** Explains why the elected node announces the address by layer 2. If no node is elected, explains why each node does not. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
   if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
@@ -81,7 +81,10 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   )
 }
 
-/** Returns the reasons why a node ignores the Service for both layer 2 and BGP, or undefined if it does not ignore it. */
+/**
+ * Returns the reasons why a node announces the Service by neither layer 2 nor BGP. Returns undefined if no reason rules out both
+ * protocols.
+ */
 function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"

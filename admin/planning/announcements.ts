@@ -21,9 +21,11 @@ import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reason
 /** The configuration that each node's speaker is expected to use. */
 export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
-  /** Returns the other Services that share an address, and therefore a layer 2 election, with a Service. */
+  /** Returns the other Services that share an IP address with this Service. They all have the same layer 2 election. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
-  /** The configuration without node filtering. Absent if none is valid. */
+  /**
+   * The configuration compiled for the whole cluster, without applying node selectors. Absent if there is no valid configuration.
+   */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources, collected from all nodes. */
   readonly errors: readonly ValidationError[]
@@ -32,8 +34,8 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
 }
 
 /**
- * Compiles the MetalLB resources into the configuration of each node. If a node's configuration is invalid, uses the previous
- * configuration `before`, or else compiles only the valid resources.
+ * Compiles the MetalLB resources into the configuration of each node. If the result is invalid for a node, that node keeps its
+ * configuration from `before`. Without `before`, the invalid resources are left out.
  */
 export function compileActiveConfiguration(
   facts: ClusterFacts,
@@ -79,7 +81,7 @@ function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveSpeake
     })
 }
 
-/** Removes invalid objects until the configuration compiles. Returns undefined if it never does. */
+/** Removes invalid MetalLB resources until the rest compiles. Returns undefined if no valid configuration remains. */
 function compileValidSubset(configuration: ConfigurationFacts, namespace: string) {
   const lists = {
     IPAddressPool: "pools",
@@ -117,8 +119,8 @@ export interface AnnouncementPredictionContext {
 export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
- * Predicts which nodes announce a Service. By default, the layer 2 election is not repeated for each node once the leader is
- * known. Set `electsOnEveryNode` to get a complete layer 2 decision for every node.
+ * Predicts which nodes announce a Service. By default, the remaining nodes skip the layer 2 election once its winner is known.
+ * Set `electsOnEveryNode` to run the election for every node.
  */
 export function predictAnnouncements(
   service: ServiceFacts,
@@ -156,7 +158,7 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // The loop above may have skipped the layer 2 election on the leader's node, so decide again with the election.
+  // The loop above may have skipped the layer 2 election for the elected node. Evaluate that node again, with the election.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

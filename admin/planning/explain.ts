@@ -45,9 +45,9 @@ export interface ServiceExplanation {
   readonly request: readonly string[]
   readonly allocation: {
     readonly state: "assigned" | "waiting" | "not-wanted" | "not-decided"
-    /** The reasons of the allocation decision, in order. */
+    /** The reasons why the controller does or does not assign addresses to the Service. */
     readonly reasons: readonly string[]
-    /** The allocation rule by which the Service's pool is chosen. */
+    /** A description of the rule by which the controller chooses the Service's address pool. */
     readonly rule?: string
     /** Whether each pool could give the Service an address, in the order in which the allocator tries the pools. */
     readonly pools: readonly { readonly pool: string; readonly result: string }[]
@@ -57,7 +57,7 @@ export interface ServiceExplanation {
   readonly sharesWith: readonly ServiceKey[]
   readonly announcements: {
     readonly layer2?: string
-    /** The layer 2 candidates: the leader, then the standbys. */
+    /** The nodes that could announce the Service by layer 2: first the elected node, then the others in failover order. */
     readonly order: readonly string[]
     readonly election: readonly string[]
     readonly nodes: readonly NodeAnnouncementExplanation[]
@@ -251,7 +251,8 @@ function explainAnnouncements(
     omitUndefined({ nodes, speakers, loadBalancerClass, live }),
     true,
   )
-  // If the configuration is invalid and no speaker was queried, the prediction is unreliable. Use the status objects instead.
+  // If the configuration is invalid and no speaker was queried, announcements cannot be predicted reliably. Use the
+  // ServiceL2Status and ServiceBGPStatus objects instead.
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)

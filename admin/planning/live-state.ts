@@ -5,13 +5,13 @@ import type { ServiceKey } from "../../config/facts.ts"
 /** The state that running speakers report. It takes precedence over predictions from the API objects. */
 export interface LiveSpeakerState {
   /**
-   * Returns a speaker's decision on announcing a Service, or undefined if the speaker was not queried or does not know the
-   * Service.
+   * Returns whether a node's speaker announces a Service, and why. Returns undefined if the speaker was not queried or does not
+   * know the Service.
    */
   readonly getVerdict: (node: string, service: ServiceKey) => AnnouncementVerdict | undefined
   /** Returns the names of the node's BGPPeers. */
   readonly getPeers: (node: string) => readonly string[] | undefined
-  /** The live gossip members. Undefined without gossip. */
+  /** The nodes whose speakers are alive according to the gossip protocol (memberlist). Undefined if gossip is disabled. */
   readonly speakers: ReadonlySet<string> | undefined
 }
 

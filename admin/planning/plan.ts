@@ -43,7 +43,7 @@ export interface ManifestChangePlan {
   readonly errors: readonly ManifestPlanError[]
   /** Services that change, in key order. */
   readonly services: readonly PlannedServiceChange[]
-  /** Number of managed Services that do not change. */
+  /** The number of Services that Troupe manages and that the manifests do not affect. */
   readonly unchanged: number
   readonly notes: readonly string[]
 }
@@ -149,12 +149,12 @@ export function planManifestChanges(
 
 interface AppliedManifests {
   readonly objects: KubernetesObjectMap
-  /** The objects as they are after each manifest is applied, in the order of application. */
+  /** One entry for each applied manifest, in order. Each holds the Kubernetes object that results from applying the manifest. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
   readonly changes: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
-  /** Returns the configuration as it is after the manifests have been applied up to and including the object `key`. */
+  /** Returns the MetalLB configuration at the point when the manifest of the object `key` has just been applied. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
@@ -208,7 +208,9 @@ function applyAll(
 const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
-/** Applies a Service manifest to the simulation and preserves the simulated status. */
+/**
+ * Applies a Service manifest to the simulated cluster. The Service keeps the addresses that the simulation has assigned to it.
+ */
 function applyService(
   allocation: AllocationSimulator,
   key: string,
@@ -229,7 +231,10 @@ function applyService(
   }
 }
 
-/** Returns a function that compares a Service before and after. It returns undefined for an unmanaged Service. */
+/**
+ * Returns a function that compares a Service's addresses and announcements before and after the manifests are applied. That
+ * function returns undefined for a Service that Troupe does not manage.
+ */
 function createComparer(
   current: ClusterFacts,
   before: ActiveSpeakerConfiguration,
@@ -314,8 +319,8 @@ const withDue = (change: PlannedServiceChange, due: ReadonlySet<ServiceKey>): Pl
     : change
 
 /**
- * Returns a note for each Service whose address depends on whether the controller sees the changes one by one or
- * together.
+ * Returns a note for each Service that could get a different address, depending on whether the controller sees the applied
+ * manifests one at a time or all at once.
  */
 function findOrderDependence(
   objects: KubernetesObjectMap,

@@ -30,9 +30,9 @@ const monitorsPeer = (bfd: BfdSessionReport, { address, transport }: BgpSessionR
   bfd.peer === address || (bfd.interface !== undefined && bfd.interface === transport.interface)
 
 /** Formats a table of sessions, followed by their last errors. */
-export function describeBgpSessions(views: readonly SpeakerBgpSession[], nowMs: number): string {
+export function describeBgpSessions(sessions: readonly SpeakerBgpSession[], nowMs: number): string {
   const head = ["NODE", "PEER", "ADDRESS", "STATE", "SINCE", "LOST", "PREFIXES", "BFD"]
-  const rows = views.map(({ node, session, bfd }) => [
+  const rows = sessions.map(({ node, session, bfd }) => [
     node,
     session.name,
     session.port === 179 ? session.address : formatHostPort(session),
@@ -42,7 +42,7 @@ export function describeBgpSessions(views: readonly SpeakerBgpSession[], nowMs: 
     `${session.prefixesSent} of ${session.prefixesDesired}`,
     session.bfd ?? (bfd.map(({ state }) => state).join() || "-"),
   ])
-  const errors = views.flatMap(({ node, session: { name, state, lastError } }) =>
+  const errors = sessions.flatMap(({ node, session: { name, state, lastError } }) =>
     lastError === undefined ? [] : [`${name} on ${node}${state === "established" ? " (resolved)" : ""}: ${lastError}`],
   )
   return [formatTable([head, ...rows]), ...(errors.length === 0 ? [] : ["", ...errors])].join("\n")

@@ -2,7 +2,10 @@ import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { CheckOutcome } from "../../diagnosis/summary.ts"
 import { formatList } from "../../diagnosis/text.ts"
 
-/** Checks the speakers' own status reports. Identical problems are merged into one check. A drain is not a failure. */
+/**
+ * Checks the status reports of the speakers for problems. A problem that several speakers share is reported once. A drained
+ * speaker does not count as a problem.
+ */
 export function checkSpeakerHealth(
   statuses: readonly SpeakerStatus[],
   silent: Iterable<string> = [],
@@ -31,7 +34,7 @@ export const listSuspectOrDeadMembers = ({ gossip }: SpeakerStatus): readonly st
     ? []
     : gossip.members.flatMap(({ name, state }) => (state === "alive" || state === "left" ? [] : name))
 
-/** Spells a session state as RFC 4271 does: `OpenSent`. */
+/** Converts a BGP session state to its spelling in RFC 4271, such as `open-sent` to `OpenSent`. */
 const formatState = (state: string): string => state.replace(/(?:^|-)(.)/g, (_, letter: string) => letter.toUpperCase())
 
 function listProblems(status: SpeakerStatus): readonly string[] {

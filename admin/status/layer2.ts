@@ -9,7 +9,7 @@ import { formatTable } from "../table.ts"
 interface Layer2ServiceState {
   readonly service: ServiceKey
   readonly ips: readonly string[]
-  /** The announcing nodes, or the elected node if none of the queried speakers announces. */
+  /** The nodes that announce the Service. If no queried speaker announces it, this is the node that won the layer 2 election. */
   readonly nodes: readonly string[]
   readonly interfaces: string
   readonly next: readonly string[]

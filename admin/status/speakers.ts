@@ -5,7 +5,7 @@ import type { CheckSummary } from "../../diagnosis/summary.ts"
 import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
-/** Formats the verdict of `troupe status`. `scope` names what was checked. */
+/** Formats the health summary that `troupe status` prints. `scope` names what was checked. */
 export function describeCheckSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
@@ -17,7 +17,7 @@ export function describeCheckSummary({ state, failed, unknown }: CheckSummary, s
   ].join("\n")
 }
 
-/** Formats a table with one row for each speaker, followed by the nodes that may not announce. */
+/** Formats a table with one row for each speaker. Below the table, lists the nodes that are not allowed to announce Services. */
 export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
   const rows = statuses.map((status) => {
     const { node, sessions, gossip } = status

@@ -15,7 +15,7 @@ export interface PreInstallFacts {
   readonly objects: readonly JsonObject[]
   /** The API server's version. */
   readonly version: { readonly major: number; readonly minor: number }
-  /** Rights that the installation needs and the user lacks, such as `create daemonsets`. */
+  /** The RBAC permissions that the user lacks to install Troupe, such as `create daemonsets`. */
   readonly forbidden: readonly string[]
 }
 
@@ -26,7 +26,7 @@ const podSecurity = "pod-security.kubernetes.io/enforce"
 /** The speaker's host ports: gossip, metrics and health. */
 const ports = [7946, 9120, 17472]
 
-/** Yields the obstacles and notes for installing Troupe in this cluster. */
+/** Checks whether Troupe can be installed in this cluster. Yields each problem or note for the user. */
 export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallFacts): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
   const { major, minor } = version

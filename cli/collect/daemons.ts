@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { readStreamTail } from "../../admin/connect/log-text.ts"
 
-/** A daemon and its transports, in order of preference. */
+/** A controller or speaker, and the ways to connect to its debug endpoint, in order of preference. */
 export interface DaemonWithDebugTransports {
   readonly name: string
   readonly transports: readonly DebugTransport[]
@@ -29,7 +29,7 @@ const debugPaths = {
   "readyz.txt": "/readyz",
   "actors.json": "/debug/actors",
   "status.json": "/debug/status",
-  // The recorded inputs of decisions are included, because `troupe history replay` needs them.
+  // `facts=true` adds the inputs of each allocation and announcement decision, which `troupe history replay` needs.
   "history.json": "/debug/history?facts=true",
   "metrics.txt": "/metrics",
 } as const
@@ -42,7 +42,10 @@ export interface DaemonDebugFiles {
 /** Limits the status of one speaker to about 5 MB. */
 const maxStatusPages = 100
 
-/** Adds the further pages of a speaker's status as `status-2.json` and so on. Returns an error if some are missing. */
+/**
+ * Fetches the remaining pages of a speaker's paginated status, and adds them to `files` as `status-2.json` and so on. Returns an
+ * error message if pages are missing.
+ */
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
@@ -60,7 +63,7 @@ async function addStatusPages(
   }
 }
 
-/** Reads all debug paths of a daemon over the first transport that works. */
+/** Fetches all debug HTTP endpoints of a daemon for the support archive. Uses the first connection method that works. */
 export async function collectDaemonDebugFiles({
   name,
   transports,
@@ -77,8 +80,8 @@ export async function collectDaemonDebugFiles({
         isReachable = false
         break
       }
-      // Keep the body of /readyz even for a 503, because it names the cause. A 404 from /debug/ is no error: the controller has
-      // no status page, and the history may be disabled.
+      // Keep the response of /readyz even if it is a 503, because the body says why the daemon is not ready. A 404 from /debug/
+      // is expected: the controller has no status page, and the history may be disabled.
       if (result.status === 200 || path === "/readyz") files[file] = result.body
       else if (!(result.status === 404 && path.startsWith("/debug/")))
         gaps.push(`${name}: ${path} by ${transport.name}: HTTP ${result.status}`)

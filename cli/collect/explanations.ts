@@ -9,13 +9,13 @@ const limit = 200
 
 /** Returns the output of `troupe explain` for each LoadBalancer Service, starting with those without an address. */
 export function explainAllServices(
-  all: readonly JsonObject[],
+  clusterObjects: readonly JsonObject[],
   options: ExplainServiceOptions,
 ): {
   readonly files: readonly { readonly name: string; readonly content: string }[]
   readonly failures: readonly string[]
 } {
-  const services = all
+  const services = clusterObjects
     .filter((object) => object["kind"] === "Service" && getObjectAt(object, "spec")["type"] === "LoadBalancer")
     .map((service) => {
       const hasAddress = asArray(getObjectAt(service, "status", "loadBalancer")["ingress"]).length > 0
@@ -28,13 +28,13 @@ export function explainAllServices(
     failures.push(`explain: ${services.length - limit} of ${services.length} Services are left out`)
   if (services.length === 0) return { files, failures }
   try {
-    const explain = createServiceExplainer(createKubernetesObjectMap(all, options.installNamespace), options)
+    const explain = createServiceExplainer(createKubernetesObjectMap(clusterObjects, options.installNamespace), options)
     for (const { key } of services.slice(0, limit)) {
       const explanation = explain(key)
       if (explanation) files.push({ name: `${key}.txt`, content: `${describeServiceExplanation(explanation)}\n` })
     }
   } catch (error) {
-    // Invalid objects must not prevent the rest of the archive.
+    // Record the error and continue, so that invalid objects do not prevent the rest of the support archive from being written.
     failures.push(`explain: ${error instanceof Error ? error.message : "failed"}`)
   }
   return { files, failures }

@@ -52,7 +52,7 @@ function redactApplied(text: string, onSecret: RedactedSecretCallback): string {
     const applied: unknown = JSON.parse(text)
     if (isObject(applied)) return `${JSON.stringify(redactObject(applied, onSecret))}\n`
   } catch {
-    // Unparsable text is removed completely.
+    // The annotation is not valid JSON, so it is replaced completely.
   }
   return redactedPlaceholder
 }
@@ -96,7 +96,10 @@ function redactConfigMapData(map: JsonObject, onSecret: RedactedSecretCallback):
   })
 }
 
-/** Recursively redacts fields, environment variables and arguments with sensitive names, and free text. */
+/**
+ * Recursively redacts a JSON value. Replaces the values of fields, environment variables and arguments that have sensitive names,
+ * and any secrets within other strings.
+ */
 function walk(value: unknown, onSecret: RedactedSecretCallback): unknown {
   if (Array.isArray(value)) return asArray(value).map((item) => walk(item, onSecret))
   if (typeof value === "string") return redactText(value, onSecret)

@@ -1,33 +1,34 @@
-/** Secrets that are shorter or longer than these limits are not searched for in other files. */
+/**
+ * The length limits for secrets that are searched for in the archive's files. Shorter and longer secrets are not searched for.
+ */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
-/**
- * Limits for strings that are only suspected to be secrets. They are stricter, because any user can put such strings into an
- * annotation.
- */
+/** Stricter limits for strings that only might be secrets, because any user can put such strings into an annotation. */
 const maxUncertainLength = 512
 const maxPerPrefix = 16
 
 /**
- * Removes known secrets from any text, also in base64, hexadecimal, URL and JSON encoding. It catches copies that `redact.ts`
- * does not recognize, and scans each text once.
+ * Removes known secrets from any text, including their base64, hexadecimal, URL and JSON encodings. `redact.ts` recognizes
+ * secrets only by their context, so this class catches the copies that appear elsewhere. Each text is scanned once.
  */
 export class SecretScrubber {
-  /** The strings to remove, grouped by their prefix. Each group is sorted longest first. */
+  /** The secret strings to remove, grouped by their first characters. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
-  /** Hashes of the first three characters of all search strings, to skip most positions quickly. */
+  /**
+   * A filter that holds the hash of the first three characters of each secret. It lets the search skip most positions in a text.
+   */
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 
-  /** Number of suspected secrets that the limits excluded from the search. */
+  /** The number of possible secrets that are not searched for, because they exceed the limits on length or count. */
   get skipped(): number {
     return this.#skipped
   }
 
   add(secret: string, isCertain: boolean): void {
     for (const variant of new Set([secret, secret.trim()])) this.#addOne(variant, isCertain)
-    // Also search for each line of a multi-line key.
+    // A multi-line secret, such as a private key, may be logged line by line. Search for its lines individually too.
     for (const line of secret.split(/\r?\n/)) if (line.length >= lineOfKey) this.#addOne(line, isCertain)
   }
 

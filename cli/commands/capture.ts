@@ -116,7 +116,10 @@ function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): 
   return speakers.filter(({ name }) => names.includes(name))
 }
 
-/** Resolves the target to an address. A name without a type is a BGPPeer if one exists, and otherwise a Service. */
+/**
+ * Returns the IP address whose traffic to capture. A name without a resource type refers to a BGPPeer if one has that name, and
+ * otherwise to a Service.
+ */
 async function resolveTargetAddress(
   { type, name }: ResourceArgument,
   speakers: readonly Daemon[],

@@ -74,7 +74,7 @@ export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Prom
   })
 }
 
-/** Returns true only if a SelfSubjectAccessReview explicitly denies the right. */
+/** Returns true only if a SelfSubjectAccessReview explicitly denies the user this RBAC permission. */
 async function isDenied(cluster: ApiServerClient, group: string, resource: string): Promise<boolean> {
   const answer = await cluster.request({
     verb: "create",

@@ -34,7 +34,8 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const { filename = [], recursive = false, mode, output, kubeconfig, context, lab } = options
   const parsed = await loadManifests(filename, recursive)
   const { unrendered, namespace: fileNamespace = defaultTroupeNamespace } = parsed
-  // Without files, check the cluster. With files and a named cluster, check the result of applying them.
+  // If no files are given, check the cluster's configuration. If both files and a cluster are given, check the configuration that
+  // applying the files would produce.
   const usesCluster = filename.length === 0 || [kubeconfig, context, lab].some((option) => option !== undefined)
   const installNamespace =
     options.troupeNamespace ?? (usesCluster ? await findTroupeNamespace(options, fileNamespace) : fileNamespace)
@@ -73,7 +74,7 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   return report.valid ? exitCode.ok : exitCode.failed
 }
 
-/** Lists the kinds that the files contain, to reveal a wrong file. */
+/** Lists the Kubernetes kinds in the manifests for an error message, so that users notice if they passed the wrong file. */
 function describeKinds(manifests: readonly Manifest[]): string {
   const kinds = [...new Set(manifests.map(({ object }) => asString(object["kind"])))].sort()
   const more = kinds.length > 5 ? ", …" : ""

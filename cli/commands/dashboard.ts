@@ -12,7 +12,7 @@ export interface DashboardOptions extends ClusterOptions {
 }
 
 /**
- * Serves the page until Ctrl-C, and returns the exit code.
+ * Runs `troupe dashboard`, which serves the web dashboard until Ctrl-C. Returns the exit code.
  * @throws {UserError} if the port is invalid or in use, or the cluster is unreachable.
  */
 export async function runDashboardCommand(options: DashboardOptions): Promise<number> {

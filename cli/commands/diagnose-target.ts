@@ -4,8 +4,8 @@ import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
 
 /**
- * Resolves the arguments of `troupe diagnose` to the key of one Service (`name`), to several keys (`only`), or to neither for all.
- *
+ * Resolves the arguments of `troupe diagnose` to Services. Sets `name` for a single Service, or `only` for several. If neither is
+ * set, all Services are diagnosed.
  * @throws {UserError} if the name or the selector matches no Service.
  */
 export async function resolveDiagnoseTarget(

@@ -26,11 +26,11 @@ const pollMs = 100
  * Runs `troupe drain` or `troupe undrain`, and returns the exit code.
  * @throws {UserError} if the node is ambiguous, its speaker does not respond, or the drain is refused.
  */
-export async function runDrainCommand(named: string | undefined, options: DrainOptions): Promise<number> {
+export async function runDrainCommand(nodeName: string | undefined, options: DrainOptions): Promise<number> {
   const timeoutMs = parseTimeoutMs(options)
-  if (named !== undefined && options.node !== undefined && named !== options.node)
-    throw new UserError(`The argument ${named} conflicts with --node ${options.node}. Name only one node.`)
-  const node = named ?? options.node
+  if (nodeName !== undefined && options.node !== undefined && nodeName !== options.node)
+    throw new UserError(`The argument ${nodeName} conflicts with --node ${options.node}. Name only one node.`)
+  const node = nodeName ?? options.node
   return withSelectedDaemons(omitUndefined({ ...options, node }), async ({ daemons, missing }) => {
     const [silent] = missing
     if (silent !== undefined && node !== undefined) throw new UserError(silent)
@@ -46,7 +46,7 @@ export async function runDrainCommand(named: string | undefined, options: DrainO
       await setTimeout(pollMs)
       status = await requestDrain(speaker.at, "status", false)
     }
-    // Hide the Services and routes after an undrain, because the speaker has not yet decided what to announce.
+    // Hide the Services and routes right after an undrain, because the speaker has not yet re-evaluated what to announce.
     const shown = action === "undo" ? { ...status, services: [], routes: {} } : status
     if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, shown)
     else print(describeDrainStatus(shown))

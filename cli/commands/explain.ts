@@ -92,7 +92,7 @@ function isServed({ allocation, announcements }: ServiceExplanation): boolean {
   return allocation.state !== "assigned" || isAnnounced
 }
 
-/** Queries the speakers of --socket and of a lab. */
+/** Asks the speakers behind --socket, and those of the selected local lab, for their status of one Service. */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))
@@ -132,7 +132,7 @@ function toSpeakerReport(status: SpeakerStatus, key: string): SpeakerReport {
 }
 
 type FullExplanation = ServiceExplanation & {
-  /** The diagnosed failure, if any. */
+  /** The failure that `troupe diagnose` finds for the Service, if any. */
   readonly problem?: string
   readonly live?: readonly (SpeakerReport | SpeakerError)[]
 }

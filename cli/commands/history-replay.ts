@@ -53,7 +53,7 @@ function replayRecording({ name, entries }: HistoryRecording): ReplayResult {
   try {
     return replayDecisions(entries)
   } catch (thrown) {
-    // The recording comes from an incompatible version, or was edited.
+    // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
       `${name}: cannot read the recorded decision inputs (written by version ${version}): ${describeSystemError(thrown)}`,

@@ -76,7 +76,7 @@ async function resolveSubjects(
 
 interface QueryResult extends DaemonHistories {
   readonly entries: readonly HistoryEntryWithSource[]
-  /** The names by which the history was filtered, plus the addresses of the named Services. */
+  /** The names that the user filtered the history by. For a Service, its IP addresses are included too. */
   readonly subjects: readonly string[]
 }
 

@@ -89,21 +89,21 @@ const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: stri
   warnings: [],
 })
 
-/** Reads the current objects from the cluster or from --state. */
+/** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
 export async function readCurrentObjects(
   options: ClusterOrFilesOptions,
   installNamespace: string,
-  more: readonly ResourceCollection[] = [],
+  extraCollections: readonly ResourceCollection[] = [],
 ): Promise<CurrentClusterObjects> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
-  // Imported lazily, since --state needs no client.
+  // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
   const { connectAndListClusterObjects } = await import("../../admin/manifests/cluster.ts")
   const { objects, namespace, warnings } = await connectAndListClusterObjects(
     options,
     installNamespace,
     "everything",
-    more,
+    extraCollections,
   )
   return { objects: createKubernetesObjectMap(objects, installNamespace), namespace, warnings }
 }

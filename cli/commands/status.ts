@@ -43,7 +43,9 @@ interface Report {
 
 const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work without port forwarding."
 
-/** Reads the speakers that the options select. `errors` describes those that did not respond. */
+/**
+ * Fetches the status of the selected speakers and passes it to `use`, with an error message for each one that did not respond.
+ */
 const withSpeakers = <T>(
   options: StatusCommandOptions,
   use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,

@@ -7,7 +7,7 @@ import { isStructuredOutput, printJsonOrYamlStreamItem } from "../output.ts"
 
 const waitSeconds = 20
 const retryMs = 2_000
-/** How long history entries are buffered, so that those of different nodes can be sorted. */
+/** How long new history entries are buffered before printing, so that entries from different nodes can be sorted by time. */
 const gatherMs = 200
 
 /** Long-polls the histories of these daemons, and prints new entries until the process ends. */

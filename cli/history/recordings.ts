@@ -23,7 +23,7 @@ export function readHistoryRecording(file: string): HistoryRecording {
   } catch (thrown) {
     throw new UserError(`${file} cannot be read: ${describeSystemError(thrown)}`)
   }
-  // Rotated files repeat entries, so concatenated files contain duplicates.
+  // Remove duplicate lines. Rotated history files overlap, and the user may have concatenated several of them.
   const values = [...new Set(text.split("\n"))].map(parseJson)
   const [whole] = values as readonly (Partial<DebugHistoryResponse> | undefined)[]
   const entries = parseRecordedHistoryEntries(Array.isArray(whole?.entries) ? whole.entries : values)
@@ -31,6 +31,9 @@ export function readHistoryRecording(file: string): HistoryRecording {
   return { name: whole?.name ?? file, entries }
 }
 
-/** Parses the values of a history file. Keeps history entries and recorded decision inputs, and drops everything else. */
+/**
+ * Parses the JSON values of a history file. Keeps the history entries and the inputs that were recorded for replaying decisions,
+ * and drops everything else.
+ */
 export const parseRecordedHistoryEntries = (values: readonly unknown[]): HistoryRecording["entries"] =>
   values.flatMap((value) => (isRecordedDecisionInput(value) ? value : (parseHistoryEntry(value) ?? [])))

@@ -10,7 +10,7 @@ export const formatHistoryEntries = (entries: readonly HistoryEntryWithSource[])
     entries.map((entry) => [formatLocalTime(entry.atMs), formatHistoryEntrySource(entry), describeHistoryEntry(entry)]),
   )
 
-/** Formats the announcements and the failed sessions at one point in time. */
+/** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
 export function describeHistoricalState({ addresses, sessions }: HistoricalAnnouncementState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0

@@ -30,7 +30,7 @@ export interface MigrationCheckResult {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
   readonly installed?: DetectedInstallation
   readonly findings: readonly MigrationFinding[]
-  /** True if the migration can start: no action is required first, and nothing would be lost. */
+  /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
   /** The next command to run, or instructions in several lines. */
   readonly next: string
@@ -132,8 +132,7 @@ function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefin
 type KeptFrr = "frr" | "frr-k8s"
 
 /**
- * Returns the FRR backend that stays in use after the migration, if any. FRR stays only if the release's values enable it
- * explicitly.
+ * Returns the FRR backend that stays in use after the migration, if any. FRR stays only if the Helm values enable it explicitly.
  */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values

@@ -14,13 +14,13 @@ export interface ConfigMapConversion {
   readonly resources: readonly JsonObject[]
   /** Messages about renamed objects. */
   readonly changes: readonly string[]
-  /** The keys of the old configuration that the conversion does not know. They are probably typos. */
+  /** The unrecognized keys in the legacy ConfigMap. They are probably typos. */
   readonly unknown: readonly string[]
 }
 
 /**
- * Converts the ConfigMap of MetalLB before 0.13 to custom resources, with the error texts of MetalLB's converter. With
- * `isDataOnly`, `text` is the value of its key `config`.
+ * Converts the legacy ConfigMap of MetalLB (before 0.13) to custom resources. Errors are worded as in MetalLB's converter. If
+ * `isDataOnly` is true, `text` is only the ConfigMap's `data.config` value.
  */
 export function migrateConfigMap(text: string, isDataOnly: boolean): Result<ConfigMapConversion, string> {
   try {
@@ -50,7 +50,7 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
     if (refused) return err(`${refused.id.kind} ${refused.id.name}: ${refused.text}`)
     const compiled = compileConfiguration(configuration, { mode: "any", namespace: installNamespace })
     if (!compiled.ok) return err(compiled.error[0]?.text ?? "")
-    // The old format allowed names that Kubernetes rejects.
+    // The legacy ConfigMap format allowed names that are not valid for Kubernetes objects.
     for (const resource of resources)
       for (const { text } of validateMetallbResource(resource).errors)
         return err(`${formatObjectId(getObjectId(resource, installNamespace))}: ${text}`)

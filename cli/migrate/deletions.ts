@@ -34,7 +34,10 @@ const replacedNames: Readonly<Record<string, RegExp>> = {
 const upstreamTemplates =
   /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
 
-/** Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` may carry a keep policy. */
+/**
+ * Lists the objects that Helm deletes when Troupe's chart replaces MetalLB's. `liveObjects` are checked for the annotation
+ * `helm.sh/resource-policy: keep`.
+ */
 export function* checkHelmUpgradeDeletions(
   release: HelmRelease,
   liveObjects: readonly JsonObject[],

@@ -2,25 +2,27 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { wrapText } from "../../admin/table.ts"
 
 /**
- * The categories of findings, in output order. `first` requires an action before the migration, and `unknown` could not
- * be compared.
+ * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before
+ * migrating. `unknown` means that the effect of the migration could not be determined.
  */
 export const migrationImpacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
-/** The category of a finding. */
+/** How the migration from MetalLB affects an object or setting. `troupe migrate check` groups its results by this category. */
 export type MigrationImpact = (typeof migrationImpacts)[number]
 
 /** One result of `troupe migrate check` or `troupe check --pre`. */
 export interface MigrationFinding {
   readonly impact: MigrationImpact
-  /** The subject, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
+  /**
+   * The object or setting that the finding is about, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`.
+   */
   readonly subject: string
   /** The explanation, in one or two sentences. */
   readonly text: string
-  /** A command or Helm option that resolves the finding. */
+  /** A command or Helm option that fixes the reported problem. */
   readonly command?: string
 }
 
-/** Builds a finding from its category, subject, explanation and optional remedy. */
+/** Creates one result of `troupe migrate check` or `troupe check --pre`. `command` is an optional fix for the problem. */
 export const createMigrationFinding = (
   impact: MigrationImpact,
   subject: string,

@@ -45,16 +45,19 @@ export function detectInstallation(objects: readonly JsonObject[]): DetectedInst
 export const listContainers = (workload: JsonObject | undefined): readonly JsonObject[] =>
   asArray(getObjectAt(workload, "spec", "template", "spec")["containers"]).filter(isObject)
 
-/** Returns the container of this daemon, or undefined if the object is not its Deployment or DaemonSet. */
+/** Returns the controller or speaker container of a workload. Returns undefined if the workload does not run that component. */
 export const findDaemonContainer = (workload: JsonObject, component: MetallbComponent): JsonObject | undefined =>
   workload["kind"] === (component === "speaker" ? "DaemonSet" : "Deployment")
     ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
     : undefined
 
-/** Compares the installed version with one such as `0.14.9`. Returns false if the image's tag is not a version. */
-export function isInstallationOlderThan({ version }: DetectedInstallation, other: string): boolean {
+/**
+ * Returns true if the installed version is older than `otherVersion`, such as `0.14.9`. Returns false if the image tag is not a
+ * version number.
+ */
+export function isInstallationOlderThan({ version }: DetectedInstallation, otherVersion: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
-  return number !== undefined && number.localeCompare(other, "en", { numeric: true }) < 0
+  return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0
 }
 
 function detectBgpBackend(speaker: JsonObject, container: JsonObject): DetectedInstallation["bgp"] {

@@ -1,8 +1,8 @@
 import { LegacyConfigConversionError } from "./read.ts"
 
-/** Converts names of the old format to valid Kubernetes names. */
+/** Converts the names in a legacy MetalLB ConfigMap (before 0.13) to valid Kubernetes object names. */
 export class LegacyNameSanitizer {
-  /** MetalLB's message for each changed name. */
+  /** One message for each name that had to be changed, worded as in MetalLB's converter. */
   readonly changes: string[] = []
 
   /**

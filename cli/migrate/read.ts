@@ -1,11 +1,12 @@
 import { isObject } from "../../kubernetes/client/json.ts"
 
-/** An error in the old configuration that aborts the conversion. */
+/** An error in a legacy MetalLB ConfigMap (before 0.13) that aborts its conversion to custom resources. */
 export class LegacyConfigConversionError extends Error {}
 
 /**
- * A mapping of the old format. Scalars stay strings, so a password `0123` is preserved. Keys are case-insensitive, and
- * unknown keys are ignored, as in MetalLB. Accessors throw `LegacyConfigConversionError` for a wrong type.
+ * A YAML mapping in a legacy MetalLB ConfigMap (before 0.13). Scalars stay strings, so a password `0123` is preserved. As in
+ * MetalLB, keys are case-insensitive and unknown keys are ignored. The read methods throw `LegacyConfigConversionError` if a
+ * value has the wrong type.
  */
 export class LegacyConfigSection {
   readonly #values: ReadonlyMap<string, unknown>
@@ -21,7 +22,7 @@ export class LegacyConfigSection {
     this.path = path
   }
 
-  /** Returns the paths of all keys that were never read, recursively. */
+  /** Returns the paths of the configuration keys, including nested ones, that the conversion has not read. */
   listUnreadKeys(): readonly string[] {
     const own = [...this.#values.keys()].filter((key) => !this.#readKeys.has(key)).map((key) => this.#getPath(key))
     return [...own, ...this.#inside.flatMap((section) => section.listUnreadKeys())]
@@ -65,7 +66,7 @@ export class LegacyConfigSection {
     return sections
   }
 
-  /** Returns a map of strings. */
+  /** Reads the value of `key` as a map of strings. Returns an empty map if the key is absent. */
   readStringMap(key: string): Readonly<Record<string, string>> {
     const value = this.#get(key)
     if (isAbsent(value)) return {}

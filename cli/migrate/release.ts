@@ -10,7 +10,7 @@ import {
 } from "../../kubernetes/client/json.ts"
 import { findDaemonContainer } from "./installed.ts"
 
-/** MetalLB's part of a Helm release. */
+/** The parts of a Helm release that belong to MetalLB's chart, which may be a subchart. */
 export interface HelmRelease {
   readonly name: string
   /** Name of the top-level chart. */
@@ -71,9 +71,9 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Removes the values that equal a default of MetalLB's chart where Troupe's chart has another default. Helm stores a parent
- * chart's values merged with its subcharts' defaults, so it is unknown whether the user set such a value. Assuming that the
- * user did not may report a change that will not happen, but hides none.
+ * Removes the Helm values that are probably just defaults of MetalLB's chart, if Troupe's chart has a different default. For a
+ * subchart, Helm stores the user's values merged with the defaults, so the two cannot be told apart. Treating such a value as
+ * unset can cause a false warning, but never hides a real change.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

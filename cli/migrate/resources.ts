@@ -6,7 +6,7 @@ import { LegacyConfigConversionError, type LegacyConfigSection } from "./read.ts
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /**
- * Converts the old configuration to resources, in the order of MetalLB's converter.
+ * Converts a legacy MetalLB configuration (before 0.13) to custom resources, in the same order as MetalLB's converter.
  * @throws {LegacyConfigConversionError} for an invalid value.
  */
 export function convertLegacyConfigToResources(

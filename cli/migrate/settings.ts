@@ -10,8 +10,8 @@ import {
 import type { MetallbComponent } from "./installed.ts"
 
 /**
- * Flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. A variable that stands for a flag
- * is listed as that flag. A value from the downward API is its field path.
+ * The flags (`--log-level`) and environment variables (`GOGC`) of a daemon, with their values. An environment variable that is
+ * equivalent to a flag is stored under the flag's name. For a downward API variable, the value is the field path.
  */
 export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
 
@@ -47,7 +47,7 @@ export function readDaemonSettings(component: MetallbComponent, container: JsonO
   return settings
 }
 
-/** Returns the chart values that set one flag each, by flag. */
+/** Maps each command-line flag of a daemon to the key of the Helm value that sets the flag. */
 export const getHelmValueKeysByFlag = (component: MetallbComponent): Readonly<Record<string, string>> => ({
   "--port": "prometheus.metricsPort",
   "--health-probe-port": `${component}.livenessProbe.port`,
@@ -79,8 +79,8 @@ export interface HelmChartInput {
 }
 
 /**
- * Predicts the settings that Troupe's chart gives a daemon for MetalLB's values. Without `chart`, returns those of the plain
- * manifests. A test compares the result with Helm's output.
+ * Predicts the flags and environment variables that Troupe's chart gives a daemon when rendered with MetalLB's Helm values.
+ * Without `chart`, returns those of the plain manifests. A test compares the result with Helm's output.
  */
 export function predictDaemonSettings(component: MetallbComponent, chart?: HelmChartInput): DaemonFlagsAndEnv {
   const readValue = (key: string): string => {
@@ -131,7 +131,7 @@ function computeChartNames(chart: HelmChartInput | undefined): { readonly prefix
   return { prefix: `${fullName}-`, labels: `app.kubernetes.io/name=${name},app.kubernetes.io/component=speaker` }
 }
 
-/** Returns the value that a setting has, or its default. */
+/** Returns the value of a daemon's flag or environment variable, or Troupe's default if it is not set. */
 export const getSettingOrDefault = (
   component: MetallbComponent,
   settings: DaemonFlagsAndEnv,

@@ -51,7 +51,7 @@ export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFindin
     yield createMigrationFinding("first", `value ${instancePath.slice(1).replaceAll("/", ".")}`, `It ${message}.`)
 }
 
-/** Returns false for an absent value, and for an empty text, list or map. */
+/** Returns true if a Helm value is present and is not an empty string, list or map. */
 export const isHelmValueSet = (value: unknown): boolean =>
   typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined && value !== ""
 

@@ -23,7 +23,7 @@ import { isHelmValueSet, formatHelmSetOption } from "./values.ts"
 export interface WorkloadToMigrate {
   readonly component: MetallbComponent
   readonly live: JsonObject
-  /** The manifest that Helm or kubectl applied last, or `live` if it is not recorded. */
+  /** The workload manifest that Helm or kubectl last applied. If none is recorded, this is the live object. */
   readonly applied: JsonObject
   readonly before: DaemonFlagsAndEnv
   /** The predicted settings after the migration. Undefined if the Helm values are not stored in the cluster. */
@@ -69,8 +69,8 @@ export function readWorkloadsToMigrate(
 }
 
 /**
- * Matches the flags and environment variables whose change does not affect addresses or announcements, or that another check
- * reports.
+ * Matches the flags and environment variables that this check ignores. Either they do not affect addresses or announcements, or
+ * another check reports them.
  */
 const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/

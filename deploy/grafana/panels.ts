@@ -18,7 +18,7 @@ export interface GrafanaPanelSpec {
   readonly queries: readonly GrafanaPanelQuery[]
   /** Grafana's name of the unit. */
   readonly unit?: string
-  /** True for a cluster-wide panel that ignores the instance variable. */
+  /** If true, the panel shows the whole cluster and ignores the dashboard's `instance` variable. */
   readonly isClusterWide?: boolean
   /** The threshold from which the panel's number is shown in red. */
   readonly redFrom?: number

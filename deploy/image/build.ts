@@ -28,7 +28,8 @@ const wanted = platform.split(",").map((name) => {
   process.exit(1)
 })
 
-// The archive is renamed into place, which would replace a device such as /dev/null or a link such as /dev/stdout.
+// Accept only a regular file. The finished archive is renamed to the output path, which would replace a device such as /dev/null
+// or a link such as /dev/stdout.
 if (fs.lstatSync(output, { throwIfNoEntry: false })?.isFile() === false) {
   console.error(`--output ${output} exists and is not a regular file.`)
   process.exit(1)

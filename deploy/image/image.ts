@@ -39,12 +39,12 @@ export function getImageName(repository = placeholderImageRepository): string {
 /** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
 export async function buildImage(
   file: string,
-  wanted: readonly OciPlatform[] = supportedImagePlatforms,
+  targetPlatforms: readonly OciPlatform[] = supportedImagePlatforms,
   name = getImageName(),
 ): Promise<BuiltImage> {
   const program = [...(await bundleTroupeProgram(project)), ...buildLauncherFiles()]
   const images: PlatformImage[] = []
-  for (const platform of wanted) {
+  for (const platform of targetPlatforms) {
     images.push({
       platform,
       layers: [
@@ -67,7 +67,7 @@ export async function buildImage(
  */
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
-/** Returns the layer with Node and its libraries, which seldom changes. */
+/** Returns the files of the image layer that holds Node.js and its shared libraries. This layer seldom changes. */
 async function buildRuntimeFiles({ architecture }: OciPlatform): Promise<ImageLayerFile[]> {
   const node = await fetchNpmFiles(project, `node-linux-${nodeJsArchitectureNames[architecture]}`, [
     "bin/node",

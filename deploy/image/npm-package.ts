@@ -16,24 +16,24 @@ interface Lockfile {
  */
 export async function fetchNpmFiles(
   project: string,
-  name: string,
-  wanted: readonly string[],
+  packageName: string,
+  filePaths: readonly string[],
 ): Promise<Map<string, Buffer>> {
   const lock = JSON.parse(fs.readFileSync(path.join(project, "package-lock.json"), "utf8")) as Lockfile
-  const locked = lock.packages[`node_modules/${name}`]
-  if (locked === undefined) throw new Error(`package-lock.json has no ${name}`)
+  const locked = lock.packages[`node_modules/${packageName}`]
+  if (locked === undefined) throw new Error(`package-lock.json has no ${packageName}`)
   const { version, integrity } = locked
   const directory = ensureImageCacheDirectory("npm")
-  const archive = path.join(directory, `${name.replace("@", "").replace("/", "-")}-${version}.tgz`)
+  const archive = path.join(directory, `${packageName.replace("@", "").replace("/", "-")}-${version}.tgz`)
   const isIntact = () =>
     fs.existsSync(archive) && `sha512-${hash("sha512", fs.readFileSync(archive), "base64")}` === integrity
   if (!isIntact()) {
-    const args = ["pack", `${name}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
+    const args = ["pack", `${packageName}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })
     if (!isIntact())
-      throw new Error(`${name} ${version}: the download does not match the checksum in package-lock.json`)
+      throw new Error(`${packageName} ${version}: the download does not match the checksum in package-lock.json`)
   }
-  return extractFromTar(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), wanted)
+  return extractFromTar(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), filePaths)
 }
 
 /**
@@ -43,7 +43,7 @@ export async function fetchNpmFiles(
 export async function extractFromTar(
   archive: Uint8Array,
   normalizeName: (file: string) => string,
-  wanted: readonly string[],
+  filePaths: readonly string[],
 ): Promise<Map<string, Buffer>> {
   const files = new Map<string, Buffer>()
   const links = new Map<string, string>()
@@ -58,7 +58,7 @@ export async function extractFromTar(
     } else files.set(name, Buffer.concat(chunks))
   }
   return new Map(
-    wanted.map((name) => {
+    filePaths.map((name) => {
       const content = files.get(links.get(name) ?? name)
       if (content === undefined) throw new Error(`the package does not contain the file ${name}`)
       return [name, content]

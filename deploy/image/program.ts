@@ -9,7 +9,7 @@ import { findLogCallSites } from "./log-call-sites.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
 import type { OciPlatform } from "./oci.ts"
 
-/** Node's name of an architecture, which npm packages use. */
+/** Maps OCI architecture names to those of Node.js, which appear in the names of npm packages. */
 export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
 
 /** The directory of the bundle in the image. */
@@ -27,8 +27,8 @@ const node = ["/bin/node", "--max-semi-space-size=1"] as const
 export const imageEntrypoint: readonly string[] = ["/start"]
 
 /**
- * The entry points. Each is bundled separately, because loading fifty small shared chunks took a tenth of a speaker's
- * start time.
+ * The bundler's entry points. Each gets its own bundle, because loading fifty small shared chunks took a tenth of a speaker's
+ * startup time.
  */
 const entries = [
   "cli/main.ts",
@@ -101,7 +101,7 @@ export async function bundleTroupeProgram(project: string): Promise<ImageLayerFi
     write: false,
   } as const satisfies BuildOptions
   const built = await Promise.all(entries.map((entry) => build({ ...options, entryPoints: [entry] })))
-  // Chunk names are content hashes, so identical chunks are stored once.
+  // The name of a bundle chunk is a hash of its content, so this map stores identical chunks only once.
   const files = new Map(built.flatMap(({ outputFiles }) => outputFiles.map((file) => [file.path, file])))
   const scripts = [...files.values()].filter((file) => !file.path.endsWith(".map"))
   const callSites = scripts.flatMap((file) =>
@@ -143,7 +143,9 @@ function collectLicences(project: string, inputs: readonly string[]): Buffer {
   return Buffer.from(texts.join("\n"))
 }
 
-/** The native part of koffi, which makes system calls. Its JavaScript is in the bundle. */
+/**
+ * Downloads the native addon of koffi, the FFI library that Troupe uses for system calls. Its JavaScript is bundled separately.
+ */
 export async function fetchKoffiFiles(project: string, { architecture }: OciPlatform): Promise<ImageLayerFile[]> {
   const arch = nodeJsArchitectureNames[architecture]
   const name = `@koromix/koffi-linux-${arch}`
@@ -161,8 +163,8 @@ export function buildLauncherFiles(): ImageLayerFile[] {
   const formatDaemonScript = (name: string) =>
     `import("/${bundleDirectory}/${name}.mjs").then(({ start }) => start(process.argv.slice(2)))`
   const command = `import("${mainFile}")`
-  // MetalLB has one image for each daemon, so its operator passes flags but no command. The environment variables
-  // identify the daemon.
+  // MetalLB has a separate image for each daemon, so its operator sets no `command`. Troupe has only one image, so this script
+  // uses the environment variables to choose between controller and speaker.
   const start = `const { METALLB_NODE_NAME, METALLB_DEPLOYMENT } = process.env
 if (!process.argv[2]?.startsWith("-")) ${command}
 else if (METALLB_NODE_NAME) ${formatDaemonScript("speaker")}

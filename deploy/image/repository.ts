@@ -1,6 +1,6 @@
 /**
- * The image repository in a checkout. The top-level domain `.invalid` never resolves (RFC 6761 §6.4), so a node that lacks the
- * image cannot pull an untrusted one. `npm run release -- --repository` replaces it.
+ * The default image repository in the source tree. `npm run release -- --repository` replaces it with a real one. The domain
+ * `.invalid` never resolves (RFC 6761 §6.4), so a node cannot pull an untrusted image by this name.
  */
 export const placeholderImageRepository = "troupe.invalid/troupe"
 

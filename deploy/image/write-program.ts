@@ -1,4 +1,4 @@
-// For the Dockerfile: writes the image's program layer, for this machine's architecture, into a new directory.
+// The Dockerfile runs this script. It writes Troupe's bundled program for this machine's architecture into a new directory.
 import fs from "node:fs"
 import path from "node:path"
 import { bundleTroupeProgram, fetchKoffiFiles, buildLauncherFiles } from "./program.ts"

@@ -12,20 +12,20 @@ interface Bom {
  * Builds a CycloneDX SBOM of the npm and Debian packages. It has no timestamp or random serial number, so it is
  * reproducible.
  */
-export function buildSbom(project: string, debian: readonly ImageLayerFile[]): string {
+export function buildSbom(project: string, debianFiles: readonly ImageLayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
   const sbom = JSON.parse(
     execFileSync("npm", npm, { cwd: project, encoding: "utf8", maxBuffer: 64 * 1024 * 1024 }),
   ) as Bom
   const { timestamp: _, ...metadata } = sbom.metadata as { readonly timestamp?: string }
-  const components = [...sbom.components, ...debian.flatMap(toDebianComponents)]
+  const components = [...sbom.components, ...debianFiles.flatMap(toDebianComponents)]
   const serial = createHash("sha256").update(JSON.stringify(components)).digest("hex")
   // A version 8 UUID (RFC 9562 §5.8).
   const uuid = `${serial.slice(0, 8)}-${serial.slice(8, 12)}-8${serial.slice(13, 16)}-8${serial.slice(17, 20)}-${serial.slice(20, 32)}`
   return `${JSON.stringify({ ...sbom, serialNumber: `urn:uuid:${uuid}`, metadata, components }, null, 2)}\n`
 }
 
-/** Converts a dpkg record in the image to an SBOM component. Other files yield none. */
+/** Converts a dpkg status file of the image to an SBOM component. Returns an empty list for any other file. */
 function toDebianComponents(file: ImageLayerFile): readonly object[] {
   if (!file.path.startsWith("var/lib/dpkg/status.d/") || !("content" in file)) return []
   const record = Buffer.from(file.content).toString("utf8")

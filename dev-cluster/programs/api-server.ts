@@ -67,8 +67,8 @@ const authority = "certificates/apiserver.crt"
  * collection.
  * @throws {Error} if the API server does not become ready.
  */
-export async function startKubeApiServer(found: ApiServerBinaries): Promise<KubeApiServer> {
-  const server = await found.kubeApiServer()
+export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<KubeApiServer> {
+  const server = await binaries.kubeApiServer()
   const directory = mkdtempSync(path.join(tmpdir(), "troupe-kube-"))
   const children: ChildProcess[] = []
   // Stop the processes even if the test run is interrupted.
@@ -85,7 +85,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
     rmSync(directory, { recursive: true, force: true })
   }
   try {
-    children.push(startEtcd(found.etcd, directory))
+    children.push(startEtcd(binaries.etcd, directory))
     const [token = ""] = writeApiServerCredentials(directory, [adminUser]).values()
     const audit = buildAuditArguments(directory)
     // Retry with a new port, because another process may bind the free port before the API server does.
@@ -103,7 +103,7 @@ export async function startKubeApiServer(found: ApiServerBinaries): Promise<Kube
         return async () => {
           await endAll()
           putBack()
-          children.push(startEtcd(found.etcd, directory))
+          children.push(startEtcd(binaries.etcd, directory))
           if (!(await tryStart())) throw createStartError(directory)
         }
       }
@@ -229,12 +229,12 @@ async function waitUntilReady(child: ChildProcess, directory: string, kubeconfig
   }
 }
 
-/** Writes a kubeconfig. `authority` is the CA file's path, absolute or relative to the kubeconfig. */
-export function writeKubeconfig(file: string, server: string, authority: string, token: string): void {
+/** Writes a kubeconfig. `caFile` is the path of the CA certificate, absolute or relative to the kubeconfig. */
+export function writeKubeconfig(file: string, server: string, caFile: string, token: string): void {
   const content = {
     apiVersion: "v1",
     kind: "Config",
-    clusters: [{ name: "test", cluster: { server, "certificate-authority": authority } }],
+    clusters: [{ name: "test", cluster: { server, "certificate-authority": caFile } }],
     users: [{ name: "admin", user: { token } }],
     contexts: [{ name: "test", context: { cluster: "test", user: "admin" } }],
     "current-context": "test",

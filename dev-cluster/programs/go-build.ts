@@ -30,9 +30,9 @@ export interface GoBinaryBuilder {
 }
 
 /** Returns `go build` flags that speed up the build by omitting symbols, debug information and inlining. */
-export const getFastGoBuildFlags = (stamps: readonly string[] = []): readonly string[] => [
+export const getFastGoBuildFlags = (extraLinkerFlags: readonly string[] = []): readonly string[] => [
   "-trimpath",
-  `-ldflags=${["-s -w", ...stamps].join(" ")}`,
+  `-ldflags=${["-s -w", ...extraLinkerFlags].join(" ")}`,
   "-gcflags=all=-l -dwarf=false",
 ]
 
@@ -84,13 +84,13 @@ export function createGoBinaryBuilder(module: GoModule): GoBinaryBuilder {
   return { findMissingPrerequisite, isBuilt: () => existsSync(getCachePath()), directory }
 }
 
-/** Builds the binaries and prints their directory if the module at `url` is the script that Node.js was started with. */
+/** Builds the Go binaries and prints their directory, but only if `moduleUrl` is the script that Node.js was started with. */
 export async function buildBinariesIfMainModule(
-  url: string,
+  moduleUrl: string,
   description: string,
   { findMissingPrerequisite, directory }: GoBinaryBuilder,
 ): Promise<void> {
-  if (url !== pathToFileURL(process.argv[1] ?? "").href) return
+  if (moduleUrl !== pathToFileURL(process.argv[1] ?? "").href) return
   const reason = findMissingPrerequisite()
   if (reason !== undefined) {
     console.error(`${description} cannot be built: ${reason}`)
