@@ -1,6 +1,6 @@
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber, parseIp } from "./ip.ts"
 
-/** A CIDR block, host bits zero. `text` is its canonical form and works as a `Map` key. */
+/** An IP prefix (CIDR block) whose host bits are zero. `text` is its canonical notation, which can serve as a `Map` key. */
 export interface Prefix {
   readonly address: Ip
   readonly length: number

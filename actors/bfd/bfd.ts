@@ -18,7 +18,7 @@ import { bfdSessionActor, type BfdSessionMessage, type BfdSessionEvent } from ".
 import { buildUnstartedBfdSessionReport } from "./session-report.ts"
 import { maxBfdSessions } from "./settings.ts"
 
-/** Commands, plus the internal messages from session actors, timers and the kernel. */
+/** The messages that the BFD thread's root actor accepts: commands, and events from session actors, timers and the kernel. */
 export type BfdActorMessage =
   | BfdCommand
   | BfdSessionEvent
@@ -34,7 +34,7 @@ interface Entry {
   readonly desired: DesiredBfdSession
   readonly slot: number
   readonly discriminator: number
-  /** True if the session's actor has started and no exit has been reported. */
+  /** True while the session's actor is running, as far as its start and exit notifications show. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
@@ -131,8 +131,8 @@ export const bfdActor: Actor<unknown, BfdActorState, BfdActorMessage> = {
 }
 
 /**
- * Lists the interfaces, and gives the receiver their names by index. Sessions name their interface, but packets carry
- * its index. Returns undefined on failure.
+ * Lists this node's network interfaces, or returns undefined on failure. Also gives `receiver` a map from interface index to
+ * name, because a session is configured with a name, but a received packet has only an index.
  */
 function readLinks(receiver: BfdReceiver, { environment, log }: Self): readonly NetworkInterface[] | undefined {
   const links = environment.packets.interfaces()
@@ -178,7 +178,10 @@ const resolveHopMode = (
     ? { ...requested, multihop: known.desired.multihop }
     : selectSingleOrMultihop(requested, links)
 
-/** Reselects single-hop or multihop for sessions that are not Up, based on the current interface addresses. */
+/**
+ * Selects single-hop or multihop mode again after this node's interface addresses have changed. Sessions that are Up keep their
+ * mode.
+ */
 function followLinks(state: BfdActorState, context: Self): BfdActorState {
   const sessions = new Map(state.sessions)
   for (const [key, entry] of state.sessions) {
@@ -245,13 +248,13 @@ function close(state: BfdActorState, key: string, context: Self): BfdActorState 
   const entry = state.sessions.get(key)
   if (entry === undefined || entry.isClosing) return state
   const next: BfdActorState = { ...state, sessions: new Map(state.sessions).set(key, { ...entry, isClosing: true }) }
-  // A restarting actor has no socket, so it cannot send AdminDown.
+  // The session's actor is being restarted and has no socket. It cannot send AdminDown, so treat the session as closed.
   if (!entry.isAlive) return onClosed(next, key, context)
   context.send(entry.ref, { kind: "close" })
   return next
 }
 
-/** Stops the actor of a closed session, unless the session is desired again. */
+/** Stops the actor of a BFD session that has closed, unless the session has been configured again in the meantime. */
 function onClosed(state: BfdActorState, key: string, context: Self): BfdActorState {
   const entry = state.sessions.get(key)
   if (entry === undefined || !entry.isClosing) return state
@@ -336,13 +339,16 @@ function tick(state: BfdActorState, context: Self): BfdActorState {
   return state.isStale || state.receiver.droppedTotal !== state.droppedReported ? publish(next, context) : next
 }
 
-/** Schedules a report behind the messages that are already in the mailbox, so that one report covers all their changes. */
+/**
+ * Schedules a report of all BFD sessions. The messages that are already in the mailbox are handled first, so one report covers
+ * all their changes.
+ */
 function schedulePublish(state: BfdActorState, context: Self): BfdActorState {
   if (!state.isPublishScheduled) context.send(context.self, { kind: "publish" })
   return { ...state, isPublishScheduled: true }
 }
 
-/** Sends a report to all subscribers. Every report is sent as an urgent message, so that no report overtakes another. */
+/** Sends the state of all BFD sessions to the subscribers. All reports use the urgent mailbox queue, so they arrive in order. */
 function publish(state: BfdActorState, context: Self): BfdActorState {
   const report = buildReport(state)
   for (const subscriber of state.subscribers) context.sendUrgent(subscriber, report)

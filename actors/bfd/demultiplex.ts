@@ -1,7 +1,7 @@
 import type { BfdDecodeError, BfdPacket } from "../../protocols/bfd/packet.ts"
 import type { DatagramMetadata } from "../../supervision/environment.ts"
 
-/** The fields by which a packet is matched to a session. */
+/** The fields that are used to find the BFD session to which a received packet belongs. */
 export interface BfdSessionLookupEntry<Owner> {
   readonly owner: Owner
   readonly discriminator: number
@@ -42,21 +42,21 @@ export interface BfdPacketInfo extends Omit<DatagramMetadata, "interfaceIndex"> 
  * the profile's minimum for multihop (RFC 5883 §5).
  */
 export function findSessionForBfdPacket<Owner>(
-  directory: BfdSessionLookupTable<Owner>,
+  lookupTable: BfdSessionLookupTable<Owner>,
   packet: BfdPacket,
-  envelope: BfdPacketInfo,
+  packetInfo: BfdPacketInfo,
 ): BfdSessionLookupEntry<Owner> | BfdDropReason {
-  if (!envelope.multihop && envelope.ttl !== 255) return "ttl"
+  if (!packetInfo.multihop && packetInfo.ttl !== 255) return "ttl"
   // RFC 5880 §6.8.6 discards packets with an unknown discriminator. But after our AdminDown, FRR keeps sending Down packets
   // with our old discriminator, so a restarted passive session would never come up. Such packets are therefore matched by
   // address, like packets with discriminator 0.
   const isInitial = packet.yourDiscriminator === 0 || packet.state === "down"
   const target =
-    directory.byDiscriminator.get(packet.yourDiscriminator) ??
-    (isInitial ? findByAddress(directory, envelope) : undefined)
-  if (target === undefined || target.multihop !== envelope.multihop || !matchesInterface(target, envelope))
+    lookupTable.byDiscriminator.get(packet.yourDiscriminator) ??
+    (isInitial ? findByAddress(lookupTable, packetInfo) : undefined)
+  if (target === undefined || target.multihop !== packetInfo.multihop || !matchesInterface(target, packetInfo))
     return "no-session"
-  return envelope.multihop && envelope.ttl < target.minimumTtl ? "ttl" : target
+  return packetInfo.multihop && packetInfo.ttl < target.minimumTtl ? "ttl" : target
 }
 
 /**
@@ -64,22 +64,22 @@ export function findSessionForBfdPacket<Owner>(
  * packet.
  */
 export function findEchoDropReason(
-  directory: BfdSessionLookupTable<unknown>,
-  envelope: BfdPacketInfo,
+  lookupTable: BfdSessionLookupTable<unknown>,
+  packetInfo: BfdPacketInfo,
 ): BfdDropReason | undefined {
-  if (envelope.ttl !== 255) return "ttl"
-  return findByAddress(directory, envelope) === undefined ? "no-session" : undefined
+  if (packetInfo.ttl !== 255) return "ttl"
+  return findByAddress(lookupTable, packetInfo) === undefined ? "no-session" : undefined
 }
 
 function findByAddress<Owner>(
   { byPeer }: BfdSessionLookupTable<Owner>,
-  envelope: BfdPacketInfo,
+  packetInfo: BfdPacketInfo,
 ): BfdSessionLookupEntry<Owner> | undefined {
-  const candidates = (byPeer.get(envelope.from) ?? []).filter(
+  const candidates = (byPeer.get(packetInfo.from) ?? []).filter(
     (target) =>
-      target.multihop === envelope.multihop &&
-      (target.local === undefined || target.local === envelope.to) &&
-      matchesInterface(target, envelope),
+      target.multihop === packetInfo.multihop &&
+      (target.local === undefined || target.local === packetInfo.to) &&
+      matchesInterface(target, packetInfo),
   )
   // If several sessions match, prefer one that is bound to an interface, a local address or both.
   const countBindings = ({ interface: device, local }: BfdSessionLookupEntry<Owner>) =>
@@ -87,5 +87,5 @@ function findByAddress<Owner>(
   return candidates.toSorted((a, b) => countBindings(b) - countBindings(a))[0]
 }
 
-const matchesInterface = (target: BfdSessionLookupEntry<unknown>, envelope: BfdPacketInfo): boolean =>
-  target.vrf === envelope.vrf && (target.interface === undefined || target.interface === envelope.interface)
+const matchesInterface = (target: BfdSessionLookupEntry<unknown>, packetInfo: BfdPacketInfo): boolean =>
+  target.vrf === packetInfo.vrf && (target.interface === undefined || target.interface === packetInfo.interface)

@@ -6,8 +6,8 @@ import type { DesiredBfdSession } from "./messages.ts"
 type Link = Pick<NetworkInterface, "name" | "index" | "masterIndex" | "addresses">
 
 /**
- * Selects single-hop (RFC 5881) if the peer is in a connected subnet of its VRF, and multihop (RFC 5883) otherwise, as
- * FRR does for iBGP. Changes nothing without `multihopOffLink` or `links`.
+ * Selects single-hop BFD (RFC 5881) if the peer is in a directly connected subnet of its VRF, and multihop BFD (RFC 5883)
+ * otherwise. FRR does the same for iBGP. Returns the session unchanged if `multihopOffLink` is not set or `links` is undefined.
  */
 export function selectSingleOrMultihop(
   desired: DesiredBfdSession,

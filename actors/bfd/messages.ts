@@ -7,7 +7,7 @@ export type BfdCommand =
   /** Sets all sessions. A session that is not listed sends AdminDown and ends. */
   | { readonly kind: "sessions"; readonly sessions: readonly DesiredBfdSession[] }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BfdReport> }
-  /** Sends AdminDown to each peer for its detection time, then replies. */
+  /** Shuts all BFD sessions down. Each sends AdminDown until its peer's Detection Time has passed. Then `replyTo` is notified. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /** The fields that identify a BFD session. */
@@ -71,7 +71,7 @@ export interface BfdReport {
   readonly sessions: readonly BfdSessionReport[]
   /** The number of dropped packets, by reason. */
   readonly dropped: Readonly<Partial<Record<string, number>>>
-  /** Number of desired sessions that exceed the thread's limit. */
+  /** The number of configured BFD sessions that do not run because they exceed `maxBfdSessions`. */
   readonly refused: number
 }
 
@@ -102,7 +102,7 @@ export interface BfdRemoteStateReport {
   readonly state: BfdSessionState
   readonly diagnostic: string
   readonly detectMultiplier: number
-  /** The peer's transmit interval. It and the following intervals are in milliseconds. */
+  /** The peer's transmit interval. All intervals in this object are in milliseconds. */
   readonly transmitInterval: number
   readonly receiveInterval: number
   readonly echoInterval: number
@@ -118,12 +118,12 @@ export interface BfdCounters {
   /** The number of transitions out of Up, for any reason. */
   readonly sessionDownEvents: number
   /**
-   * The number of transitions out of Up that indicate a path failure: detection timeout, Echo failure, or Down from the
-   * peer. AdminDown and actor restarts do not count. Subscribers compare this counter, so they cannot miss a failure
-   * between two reports.
+   * The number of times that the session went down because the path failed: a detection timeout, lost Echo packets, or Down from
+   * the peer. AdminDown and actor restarts do not count. By comparing this counter, subscribers notice even a failure that began
+   * and ended between two reports.
    */
   readonly pathLosses: number
-  /** The number of immediate reports that were sent because the session's state, settings or error changed. */
+  /** The number of times that a change of the session's state, settings or error was reported to the parent actor. */
   readonly notifications: number
   readonly sendErrors: number
 }

@@ -52,7 +52,7 @@ export class BfdReceiver {
   readonly #log: Log
   readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
   #directory: BfdSessionLookupTable<Owner> = buildBfdSessionLookupTable<Owner>([])
-  /** The open sockets. `device` is the index that the VRF's device had when the socket was bound to it. */
+  /** The open UDP sockets. For a socket in a VRF, `device` is the interface index of the VRF device at the time of binding. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
   readonly #openErrors = new Map<string, string>()
   #shared = false
@@ -129,8 +129,8 @@ export class BfdReceiver {
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
     if (which.isEcho) {
-      // The kernel forwards Echo packets that a router addresses to itself (RFC 5881 §4). FRR addresses its IPv6 ones
-      // to the peer instead, and expects the peer's daemon to return them.
+      // Send the peer's Echo packet back. This is needed for FRR, which addresses its IPv6 Echo packets to its neighbor. Standard
+      // Echo packets are addressed to their own sender (RFC 5881 §4), and the kernel forwards those.
       const reason = findEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(which))?.socket.send(bytes, from, interfaceIndex)

@@ -91,7 +91,7 @@ export function describeBfdState({ state, diagnostic: code, remote, settings }: 
     : "no packet from the peer yet"
 }
 
-/** Returns true if two snapshots of a BFD session agree in all fields whose change must be reported immediately. */
+/** Returns true if a BFD session did not change between `a` and `b` in a way that must be reported immediately. */
 export function hasSameBfdStatus(a: BfdSession | undefined, b: BfdSession | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false

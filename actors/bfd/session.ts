@@ -37,7 +37,7 @@ export interface BfdSessionConfig {
 export type BfdSessionMessage =
   /** Sets the desired state. After `close`, it enables the session again. */
   | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
-  /** Sends AdminDown for the peer's detection time, then reports `closed`. */
+  /** Closes the BFD session. It sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
   | { readonly kind: "close" }
   | ReceivedControlPacket
   | { readonly kind: "timer"; readonly timer: BfdTimerName }
@@ -89,7 +89,7 @@ export const bfdSessionActor: Actor<BfdSessionConfig, BfdSessionActorState, BfdS
     isReportScheduled: false,
   }),
   receive: (state, message, context) => reportChanges(state, handle(state, message, context), context),
-  /** Sends one AdminDown on a crash or forced stop, so that the peer does not assume a path failure. */
+  /** Sends one AdminDown packet if the actor crashes or is stopped by force, so that the peer does not assume a path failure. */
   stop(state, context) {
     const { echoLink, sender } = state.isClosing ? state : advance(state, { kind: "disable" }, context)
     echoLink?.close()
@@ -213,7 +213,10 @@ function onControlPacket(
   return advance({ ...linked, counters }, { kind: "received", packet }, context)
 }
 
-/** Sets up Echo packets on the interface that receives the peer's packets. Called again if that interface changes. */
+/**
+ * Opens the sender of Echo packets on the interface that receives the peer's Control packets. It is called again if they arrive
+ * on another interface.
+ */
 function openEchoLink(
   state: BfdSessionActorState,
   to: string,

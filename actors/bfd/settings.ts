@@ -12,8 +12,8 @@ const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
 /**
- * Lists the UDP source ports that are reserved for the BFD session with index `slot`. `random`, a random 32-bit number, selects
- * the port that comes first.
+ * Lists the UDP source ports that one BFD session may use. `slot` is the session's unique index, which gives each session its own
+ * ports. `random` is a random 32-bit number that selects the first port of the list.
  */
 export function listBfdSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions

@@ -11,7 +11,7 @@ interface SessionEntry {
   readonly discriminator: number
 }
 
-/** Updates the receiver's sockets and lookup table to match the sessions. */
+/** Opens the UDP sockets that the BFD sessions need, and updates the table that matches received packets to sessions. */
 export function syncBfdReceiverWithSessions(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
   const needed: BfdReceiveSocketSpec[] = []
   const targets: BfdSessionLookupEntry<ActorRef<ReceivedControlPacket>>[] = []

@@ -30,7 +30,7 @@ interface FrrState {
   /** The desired BGP peers. Undefined before the first update. */
   readonly peers: readonly DesiredPeer[] | undefined
   readonly table: DesiredPeerTable
-  /** True once this actor has had at least one peer. */
+  /** True once any BGP peer has been configured. Until then, this actor sends no configuration to FRR. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
   readonly lastSent: FrrConfiguration
@@ -53,8 +53,8 @@ const emptyConfiguration: FrrConfiguration = { routers: [], bfdProfiles: [] }
 const emptyStatus: FrrStatus = { sessions: new Map(), announced: new Set() }
 
 /**
- * The BGP backend that configures FRR. It implements the contract in `../session/README.md` as far as FRR allows. FRR
- * keeps its routes while the speaker restarts.
+ * The BGP backend that configures FRR. It accepts the same commands as the native backend (`../session/README.md`), as far as FRR
+ * supports them. FRR keeps advertising its routes while the speaker restarts.
  */
 export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   kind: "frr",
@@ -160,7 +160,7 @@ function redactPasswords(text: string, peers: readonly DesiredPeer[]): string {
   return passwords.reduce((all, password) => all.replaceAll(password, "<redacted>"), text)
 }
 
-/** Builds the routes report. A prefix that FRR announces counts as sent while the session is established. */
+/** Builds the report of the routes for one peer. A prefix counts as sent if FRR announces it and the session is established. */
 function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): AdvertisedRoutesReport {
   const peer = peers.find((candidate) => candidate.name === name)
   const isUp = histories.get(name)?.state === "established"

@@ -55,7 +55,10 @@ export function addRouterAddresses(
   return discovered.length === 0 ? known : new Map([...known, ...discovered])
 }
 
-/** Returns the distinct BFD sessions. Peers that differ only in their port share one, with the profile of the first. */
+/**
+ * Returns the BFD sessions without duplicates. BGP peers that differ only in their TCP port share one BFD session, which uses the
+ * BFD profile of the first peer.
+ */
 export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly DesiredBfdSession[] {
   const byKey = new Map<string, DesiredBfdSession>()
   for (const session of bfdSessions.values())
@@ -63,7 +66,10 @@ export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly Desire
   return [...byKey.values()]
 }
 
-/** Returns the BFD state of each peer for the BGP thread. A peer is absent until BFD has reported its session. */
+/**
+ * Returns the state of each BGP peer's BFD session, by peer name. A peer is left out until the BFD thread has reported its
+ * session.
+ */
 export function mapBfdPathStates(bfdSessions: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...bfdSessions].flatMap(([name, desired]) => {

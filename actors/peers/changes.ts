@@ -41,7 +41,9 @@ export function diffPeers(
   return [...removed, ...added]
 }
 
-/** Logs a change with MetalLB's messages. An unnumbered peer is named by its interface. */
+/**
+ * Logs that a BGP peer was added or removed, with the same text as MetalLB. An unnumbered peer is identified by its interface.
+ */
 export function logPeerChange(log: Log, change: BgpPeerChange): void {
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })

@@ -22,7 +22,7 @@ export type PeersActorCommand =
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: BgpOrBfdThreadName }
   | { readonly kind: "thread-ended"; readonly thread: BgpOrBfdThreadName }
-  /** Restores the desired peers and routes from before this actor's restart. They apply until the next route update arrives. */
+  /** Restores the desired peers and routes that this actor had before it restarted. They are used until new routes arrive. */
   | { readonly kind: "restore"; readonly saved: SavedDesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix> }
   | { readonly kind: "reports-started" }
   | { readonly kind: "status"; readonly replyTo: ActorRef<BgpPeeringStatus> }
@@ -58,10 +58,10 @@ export interface BgpThreadsNeededMessage {
   readonly usesBfd?: boolean
 }
 
-/** The last reports of the BGP and BFD threads. */
+/** The status of this node's BGP and BFD sessions, as last reported by the BGP and BFD threads. */
 export interface BgpPeeringStatus extends Pick<BgpReport, "listeners" | "kernel" | "problem"> {
   readonly sessions: readonly BgpSessionReport[]
-  /** The BFD sessions. Peers that differ only in their port share one. */
+  /** The BFD sessions. BGP peers that differ only in their TCP port share one BFD session. */
   readonly bfd: readonly BfdSessionReport[]
   /** The number of packets to BFD's ports that belong to no session, by reason. */
   readonly bfdDropped?: BfdReport["dropped"]

@@ -41,10 +41,11 @@ export interface PeersActorConfig {
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
   readonly reports: ActorRef<SpeakerReportsCommand>
-  /** The actor that records decisions for `troupe history`. Absent if the history is off. */
+  /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
   /**
-   * The actor that starts and stops the BGP and BFD threads, and keeps the desired state across restarts of this actor.
+   * The actor that starts and stops the BGP and BFD threads. It also keeps a copy of the desired peers and routes, so that they
+   * survive a restart of this actor.
    */
   readonly stateHolder: ActorRef<BgpThreadsNeededMessage | DesiredPeersUpdate>
   readonly secrets?: PasswordSecretReader
@@ -69,7 +70,7 @@ interface PeersState {
   readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
   readonly written: BgpSessionStatesByPeer | undefined
-  /** The delay with which the next write of the BGPSessionState objects was scheduled. Undefined if no write is scheduled. */
+  /** The delay of the pending write of the BGPSessionState objects, in milliseconds. Undefined if no write is pending. */
   readonly writeInMs: number | undefined
 }
 
@@ -266,7 +267,7 @@ const buildStatus = ({ bgp, bfd }: PeersState): BgpPeeringStatus =>
 const shortWriteDelayMs = 1_000
 const longWriteDelayMs = 10_000
 
-/** Schedules a write of the BGPSessionStates if they changed and the peers are known. */
+/** Schedules a write of the BGPSessionState objects if they have changed. Does nothing until the desired BGP peers are known. */
 function scheduleWrite(state: PeersState, context: Context<Message>): PeersState {
   const states = computeSessionStates(state)
   const { written, writeInMs } = state

@@ -23,8 +23,8 @@ const bfdStatuses = {
 } as const satisfies Record<BfdSessionReport["state"], BgpSessionStatus["bfdStatus"]>
 
 /**
- * Returns the BGPSessionState of each desired session. A session without a report is Idle, so a thread restart deletes
- * no object.
+ * Returns the BGPSessionState of each desired BGP session. A session that has not reported yet is shown as Idle, so that its
+ * object is not deleted when the BGP thread restarts.
  */
 export function buildBgpSessionStates(
   peers: DesiredPeersWithoutRoutes,
@@ -52,6 +52,9 @@ export function buildBgpSessionStates(
   )
 }
 
-/** Returns, for each peer, whether BGP is Established and the BFD status. Comparing two summaries detects important changes. */
+/**
+ * Summarizes each peer as its name, whether its BGP session is Established, and its BFD status. Callers compare two summaries to
+ * detect that a session went up or down.
+ */
 export const summarizeBgpSessionStates = (sessions: BgpSessionStatesByPeer): unknown =>
   [...sessions].map(([name, { bgpStatus, bfdStatus }]) => [name, bgpStatus === "Established", bfdStatus])

@@ -31,14 +31,20 @@ export interface AdjRibOut {
   readonly endOfRibDue: readonly IpFamily[]
   /** Families that get an End of Route Refresh marker after the pending UPDATEs (RFC 7313). */
   readonly refreshEndDue: readonly IpFamily[]
-  /** The time of each family's last route refresh, and whether another is scheduled. Mutated in place. */
+  /**
+   * For each address family, the time of the last route refresh and whether another one is scheduled. The map is mutated in
+   * place.
+   */
   readonly lastRefresh: Map<IpFamily, { readonly atMs: number; isDue: boolean }>
   readonly refused: readonly UnadvertisableRoute[]
-  /** The number of desired prefixes, including refused ones. */
+  /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
   readonly wanted: number
   /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
   readonly baseline?: RibOutSnapshot
-  /** The last snapshot of routes that was sent completely. The next route comparison examines only the changes since then. */
+  /**
+   * The desired routes at the last time when all UPDATEs had been sent. The next UPDATEs are computed from the changes since
+   * then.
+   */
   readonly sentBaseline?: RibOutSnapshot
 }
 
@@ -79,8 +85,8 @@ export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[
 }
 
 /**
- * Marks a family's routes for resending (RFC 2918 §4). With enhanced route refresh, sends the BoRR marker (RFC 7313
- * §4.1).
+ * Marks all routes of an address family to be sent again (RFC 2918 §4). With enhanced route refresh, it also sends the Beginning
+ * of Route Refresh marker (RFC 7313 §4.1).
  */
 export function markRoutesForRefresh(
   ribOut: AdjRibOut,

@@ -22,9 +22,12 @@ interface AdvertiserState {
   readonly error?: string
 }
 
-/** The size of the initial burst: MAX_INITIAL_RTR_ADVERTISEMENTS (RFC 4861 §6.2.4, §10). */
+/**
+ * The number of Router Advertisements that are first sent at a short interval: MAX_INITIAL_RTR_ADVERTISEMENTS (RFC 4861 §6.2.4,
+ * §10).
+ */
 const initialAdvertisements = 3
-/** The interval within the initial burst: MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
+/** The interval between the first few Router Advertisements: MIN_DELAY_BETWEEN_RAS (RFC 4861 §10). */
 const initialIntervalMs = 3_000
 /** The minimum interval between periodic advertisements (MinRtrAdvInterval, RFC 4861 §6.2.1). */
 const minIntervalMs = 7_500
@@ -50,7 +53,7 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Start again with the fast initial Router Advertisements, because the routers may have forgotten this node meanwhile.
+    // Reset `sent`, so that the next Router Advertisements use the short initial interval. Routers may have forgotten this node.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
@@ -62,10 +65,13 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
   return { device, sent }
 }
 
-/** Advertiser actors by interface name. */
+/** The actors that send IPv6 Router Advertisements, by interface name. */
 export type RouterAdvertisers = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
 
-/** Starts and stops actors, so that each interface with an unnumbered peer has one. */
+/**
+ * Runs one actor that sends IPv6 Router Advertisements on each interface with an unnumbered BGP peer. Stops the actors of other
+ * interfaces.
+ */
 export function reconcileRouterAdvertisers<M>(
   advertisers: RouterAdvertisers,
   peers: readonly DesiredPeer[],
@@ -79,7 +85,7 @@ export function reconcileRouterAdvertisers<M>(
     else context.stop(ref)
   }
   for (const device of devices) {
-    // BGPPeer names are also used as actor IDs. They cannot contain a colon, so this ID cannot clash with one.
+    // This actor's siblings use BGPPeer names as their IDs. Such a name cannot contain a colon, so this ID is unique.
     const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }

@@ -48,14 +48,14 @@ type Message =
 interface PeerEntry {
   readonly ref: ActorRef<BgpPeerActorMessage>
   readonly desired: DesiredPeer
-  /** True if the peer's actor has started and no exit has been reported. */
+  /** True while the peer's actor is running, as far as its start and exit notifications show. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
   readonly report?: BgpSessionReport
   /** Routes imported from the peer. Absent if there are none. */
   readonly imports?: ImportedPeerRoutes
-  /** The reason for the actor's last crash. Kept until it reports another error. */
+  /** The reason for the last crash of the peer's actor. It is shown as the session's last error until a newer error occurs. */
   readonly crashReason?: string
 }
 
@@ -206,7 +206,10 @@ function onImports(
   return syncKernelRoutes({ ...state, peers }, context)
 }
 
-/** Sends the imported routes, and the prefixes advertised to their peers, to the kernel routes actor. */
+/**
+ * Sends the kernel routes actor its input: the routes imported from BGP peers, and the prefixes advertised to those peers. The
+ * prefixes become the sources of policy routing rules.
+ */
 function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
   if (state.kernel === undefined) return state
   const wanted = [...state.peers.values()].filter(({ isClosing }) => !isClosing)
@@ -295,7 +298,7 @@ function onExited(state: BgpState, name: string, exit: ActorExit, context: BgpCo
   return onSessionReport(next, { ...report, state: "idle", sinceMs, prefixesSent: 0, transport }, context)
 }
 
-/** Stops the actor of a closed session, unless the peer is desired again. */
+/** Stops the actor of a peer whose BGP session has closed, unless the peer has been configured again in the meantime. */
 function onClosed(state: BgpState, name: string, context: BgpContext): BgpState {
   const entry = state.peers.get(name)
   if (entry === undefined || !entry.isClosing) return state

@@ -15,7 +15,7 @@ import type { BgpConnection } from "./connection.ts"
  */
 export interface CollidingSession {
   readonly session: BgpSession
-  /** The connection's key in `BgpPeerActorState.open`. */
+  /** The ID of this session's TCP connection. It is a key of the map `BgpPeerActorState.open`. */
   readonly connection: number
 }
 
@@ -26,7 +26,7 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
   keepalive: "second-keepalive",
 }
 
-/** The message that a timer of a `CollidingSession` has expired. */
+/** The message that tells a peer actor that the hold or keepalive timer of its `CollidingSession` has expired. */
 export interface CollidingSessionTimerMessage {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
@@ -42,7 +42,10 @@ export const createCollidingSession = (
   connection,
 })
 
-/** Passes an event to a colliding session. Returns undefined if that closes it. */
+/**
+ * Passes an event to the state machine of the second connection in a connection collision. Returns the updated session, or
+ * undefined if the event has closed it.
+ */
 export function stepCollidingSession(
   { session: before, connection: number }: CollidingSession,
   event: BgpFsmEvent,

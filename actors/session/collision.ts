@@ -26,7 +26,10 @@ import {
   stepCollidingSession,
 } from "./colliding-session.ts"
 
-/** Passes an event to the peer's BGP state machine. If the peer has two connections, then tries to resolve the collision. */
+/**
+ * Passes an event to the peer's BGP state machine. If there are two connections to the peer, it then tries to resolve the
+ * connection collision.
+ */
 export const dispatchBgpSessionEvent = (
   state: BgpPeerActorState,
   event: BgpFsmEvent,
@@ -62,9 +65,9 @@ export function onInboundConnection(
 }
 
 /**
- * Returns true if a new inbound connection means that a peer with graceful restart has restarted (RFC 4724 §5). Refusing the
- * connection would leave the peer without routes until the hold timer expires. In the first seconds of a session, a new
- * connection counts as an ordinary collision instead.
+ * Returns true if a new inbound connection shows that the peer has restarted (graceful restart, RFC 4724 §5). Such a connection
+ * must be accepted, or the peer would have no routes until the hold timer expires. During the first seconds of a session, a new
+ * connection is treated as an ordinary connection collision.
  */
 const hasRestarted = (
   { sinceMs }: BgpPeerActorState,

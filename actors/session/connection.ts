@@ -32,7 +32,10 @@ export interface BgpConnection {
    * again.
    */
   write(bytes: Uint8Array): boolean
-  /** Confirms that one batch of received events has been processed. Reading pauses while too many batches are unconfirmed. */
+  /**
+   * Tells the connection that one batch of its events has been processed. The connection stops reading from the socket while too
+   * many batches are unprocessed.
+   */
   acknowledge(): void
   /** Flushes and closes the connection. Later input is ignored. */
   finish(): void
@@ -41,7 +44,8 @@ export interface BgpConnection {
 
 export interface BgpConnectionHandlers {
   /**
-   * Receives a batch of events for the BGP state machine, in order. It is never called while the peer actor handles a message.
+   * Called with the next events for the BGP state machine, in order. The call never interrupts a message handler of the peer
+   * actor.
    */
   events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
@@ -134,8 +138,8 @@ function createConnection(
       const events: BgpFsmEvent[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
-        // Merge consecutive events that only reset the hold timer. A peer that sends a full routing table causes thousands of
-        // them.
+        // Report consecutive KEEPALIVEs, or consecutive UPDATEs whose content is discarded, as one event. They only reset the
+        // hold timer, and a peer that sends a full routing table causes thousands of them.
         const onlyResetsHoldTimer =
           event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
         const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind

@@ -12,8 +12,8 @@ import type {
 export interface InboundConnection {
   readonly remote: Endpoint
   /**
-   * Hands the connection to a BGP session. Call it only once. The `opened` handler is not called, because the connection is
-   * open.
+   * Hands the TCP connection over to a BGP session. Call it only once. `on.opened` is not called, because the connection is
+   * already open.
    */
   take(on: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */
@@ -22,12 +22,15 @@ export interface InboundConnection {
 
 /** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
 const maxBufferedBytes = 8_192
-/** The time within which a session must adopt the connection. Otherwise it is closed. */
+/** An inbound connection is closed if no BGP session takes it over within this time. */
 const adoptTimeoutMs = 5_000
 /** Time for the peer to read the NOTIFICATION before the socket is destroyed. */
 const lingerMs = 1_000
 
-/** Returns the handlers for an accepted connection. They pass it to `onOpen` and buffer its input. */
+/**
+ * Returns the TCP handlers for a connection that a peer has opened. They pass the connection to `onOpen`, and buffer received
+ * bytes until a BGP session takes it over.
+ */
 export function createInboundTcpHandlers(
   environment: ActorEnvironment,
   tcp: TcpConnection,

@@ -15,12 +15,12 @@ export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 export const routingRulePriority = 17_900
 /**
- * The priority of the policy routing rules that send packets from the additional `sources` to the main routing table first.
- * These rules ignore the main table's default route.
+ * The priority of the policy routing rules that make packets from the configured `sources` prefixes try the main routing table
+ * first. These rules ignore that table's default route.
  */
 const mainFirstPriority = 17_899
 const mainTable = 254
-/** Metric of imported routes. */
+/** The metric with which routes imported from BGP peers are installed in the kernel. */
 const importMetric = 20
 /** Maximum number of ECMP next hops per prefix. */
 const maxNextHops = 16
@@ -39,15 +39,15 @@ export interface ImportedPeerRoutes {
 }
 
 /**
- * The input for the policy routing rules of one peer. Packets whose source address is in `prefixes`, which are advertised to
- * the peer, use the routing table with the routes imported from that peer.
+ * The source prefixes of one peer's policy routing rules. `prefixes` are those that this node advertises to the peer. Packets
+ * sent from these prefixes are routed by `table`, which holds the routes imported from the peer.
  */
 export interface PolicyRoutingSourcePrefixes {
   readonly table: number
   readonly prefixes: readonly string[]
   /**
-   * Additional source prefixes. Their packets use the imported routes only if the main routing table has no more specific route
-   * than the default route.
+   * Additional source prefixes for policy routing. Packets from these prefixes try the main routing table first, ignoring its
+   * default route. They use the imported routes only if no route matches there.
    */
   readonly sources?: readonly string[]
 }
@@ -63,7 +63,7 @@ export interface KernelRoutingState {
 
 export interface KernelRoutingPlan extends KernelRoutingState {
   readonly unreachable: number
-  /** The error for the first unreachable next hop. */
+  /** The reason why the first unreachable next hop cannot be reached. Absent if all next hops are reachable. */
   readonly unreachableError?: string
   /** The number of policy routing rules that are left out because they exceed `maxRoutingRules`. */
   readonly omittedRules: number

@@ -128,7 +128,7 @@ function scheduleReconcile(state: KernelRoutesState, context: KernelContext): vo
   context.timers.set("reconcile", debounceMs, { kind: "reconcile" })
 }
 
-/** Rereads the kernel's state and repairs differences. */
+/** Reads the routes and policy rules from the kernel again, and corrects any that differ from the desired ones. */
 function verify(state: KernelRoutesState, context: KernelContext): void {
   const { plan, installed } = state
   const isIdle = plan === undefined || plan.routes.size + plan.rules.size + plan.unreachable === 0
@@ -216,7 +216,10 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/** Records the first error of a reconciliation. Logs it unless it was already reported or no imported routes are desired. */
+/**
+ * Records the first error that occurs while the kernel's routes are updated. The error is logged only if it is new and route
+ * import is in use.
+ */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error

@@ -57,14 +57,17 @@ interface ListenerState {
   readonly error?: string
   /** The peers that may connect, by address. */
   readonly admitted: ReadonlyMap<string, AllowedInboundPeer>
-  /** Addresses of the peers whose key is installed on the socket. */
+  /** The addresses of the peers whose TCP MD5 or TCP-AO key is installed on the listening socket. */
   readonly keyed: ReadonlySet<string>
   readonly accepted: number
   readonly refused: number
   readonly refusalLoggedMs: number
 }
 
-/** The delay before a failed listener is opened again, and the interval at which its device is checked. */
+/**
+ * The delay before a listening socket that failed is opened again. It is also the interval for checking whether the socket's VRF
+ * device was recreated.
+ */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
 /** The TTL of the listener's packets. With it, even the first packet passes the peer's TTL security (RFC 5082). */

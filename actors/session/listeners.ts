@@ -69,7 +69,7 @@ export function reconcileBgpListeners<M>(
     const ref =
       known?.ref ??
       context.spawn({ id, actor: bgpListenerActor, config: { id, at, parent }, started: () => started(id) })
-    // Only an existing listener gets its allowed peers here. A new listener gets them when it reports that it has started.
+    // Send the allowed peers only to a listener that is already running. A new listener gets them after it has started.
     if (known !== undefined) context.send(ref, { kind: "admit", admissions })
     next.set(id, { ...known, ref, admissions })
   }

@@ -11,7 +11,7 @@ export type BgpCommand =
   | DesiredPeersUpdate
   /** Sets all peers and their routes at once, for callers without incremental updates. Sessions of other peers are closed. */
   | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
-  /** Sets the BFD state of all peers that use BFD. */
+  /** Tells the BGP backend the current state of each peer's BFD session. */
   | { readonly kind: "paths"; readonly paths: BfdPathStates }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
@@ -20,8 +20,8 @@ export type BgpCommand =
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /**
- * An incremental update of the desired BGP peers and routes. The update's `header` lists all peers, and the session of any
- * other peer is closed. Its entries are the routes of each prefix.
+ * An incremental update of the desired BGP peers and routes. `update.header` lists all peers, and the sessions of unlisted peers
+ * are closed. The entries of `update` map a prefix to its routes.
  */
 export interface DesiredPeersUpdate {
   readonly kind: "peers-update"
@@ -57,7 +57,7 @@ export interface DesiredPeer {
 export type BfdPathStates = Readonly<Record<string, BfdPathState>>
 
 export interface BfdPathState {
-  /** The number of path failures that BFD has detected. When the number increases, the BGP session is closed. */
+  /** The number of times that BFD has detected a failure of the path to the peer. Each increase closes the BGP session. */
   readonly losses: number
   /** True if the BFD session is Up. When BFD comes up, BGP reconnects immediately instead of waiting for its back-off. */
   readonly isUp: boolean
@@ -110,9 +110,9 @@ export interface RouteImportReport {
 export interface KernelRoutesReport {
   readonly routes: number
   readonly rules: number
-  /** The number of routes whose next hop this host cannot reach. */
+  /** The number of imported routes whose next hop is not reachable from this node. */
   readonly unreachable: number
-  /** The number of desired changes that the kernel has rejected. */
+  /** The number of route and rule changes that the kernel has rejected. */
   readonly failed: number
   readonly error?: string
 }
@@ -122,7 +122,7 @@ export interface BgpListenerReport {
   readonly address: string
   readonly port: number
   readonly vrf?: string
-  /** Number of peers that may connect. */
+  /** The number of BGP peers that are allowed to connect to this socket. */
   readonly peers: number
   /** The number of connections accepted since the listener actor started. `refused` counts the others. */
   readonly accepted: number
@@ -159,7 +159,9 @@ export interface BgpSessionReport {
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
   readonly messages?: { readonly sent: BgpMessageCounts; readonly received: BgpMessageCounts }
-  /** The number of transitions into Established since the peer actor started. `downs` counts those out of it. */
+  /**
+   * The number of times that the session became Established since the peer actor started. `downs` counts how often it went down.
+   */
   readonly ups: number
   readonly downs: number
   /** The capabilities in the most recent OPEN that this node sent. `received` has those of the peer. */
@@ -247,7 +249,7 @@ export interface NegotiatedParametersReport {
   readonly extendedNextHop: boolean
   readonly routeRefresh: "no" | "plain" | "enhanced"
   readonly gracefulRestart: boolean
-  /** Graceful restart time, and whether it also applies after a NOTIFICATION (RFC 8538). */
+  /** The graceful restart time. `notifications` is true if the peer also keeps the routes after a NOTIFICATION (RFC 8538). */
   readonly restart?: { readonly seconds: number; readonly notifications: boolean }
 }
 

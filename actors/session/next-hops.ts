@@ -29,8 +29,8 @@ export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip):
   listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /**
- * Returns true if the next hop `next` should replace `before`: `next` is usable, and `before` is either unreachable or no
- * longer an address of the interface.
+ * Returns true if routes should switch from the next hop `before` to `next`. That requires `next` to be usable, and `before` to
+ * be unreachable or no longer an address of the interface.
  */
 export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
   if (next.kind !== "reachable" || before.kind === "unwanted") return false

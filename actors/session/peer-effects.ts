@@ -196,7 +196,10 @@ export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorC
   return advertiseRoutes({ ...state, ribOut: refreshed }, context)
 }
 
-/** Minimum interval between route refreshes. It limits the load, because each small request resends all routes of a family. */
+/**
+ * The minimum interval between two route refreshes for a peer. It limits the load, because each ROUTE-REFRESH makes this node
+ * resend all routes of an address family.
+ */
 const minRefreshIntervalMs = 1_000
 
 export function handleRouteRefresh(

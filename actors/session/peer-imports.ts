@@ -10,7 +10,7 @@ import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorSta
 
 /** The debounce delay before imported routes are published, because UPDATEs arrive in bursts. */
 const debounceMs = 20
-/** Delay before a ROUTE-REFRESH. It limits the requests to a flapping peer. */
+/** The delay before a ROUTE-REFRESH is sent. It limits how often a peer with flapping routes is asked to resend them. */
 const refreshDelayMs = 2_000
 
 /** Stores the routes of an UPDATE. Returns the family that exceeds its prefix limit, if that must end the session. */
@@ -44,7 +44,7 @@ export function publishImportedRoutes(state: BgpPeerActorState, context: BgpPeer
   return state
 }
 
-/** Asks the peer to resend its routes (ROUTE-REFRESH, RFC 2918). Routes that were dropped at the prefix limit may fit now. */
+/** Sends a ROUTE-REFRESH (RFC 2918), because routes that were dropped at the prefix limit may now be within the limit. */
 export function requestRouteRefresh(state: BgpPeerActorState): BgpPeerActorState {
   const { importing, session } = state
   const connection = getCurrentBgpConnection(state)

@@ -69,9 +69,9 @@ export type BgpPeerActorMessage =
   /** The wait after advertising routes with GRACEFUL_SHUTDOWN is over, so the session can now be closed. */
   | { readonly kind: "drained-out"; readonly notification: BgpNotification }
   | { readonly kind: "graceful-shutdown-over" }
-  /** Sends the imported routes to the parent, because they have changed. */
+  /** The routes imported from the peer have changed, and must now be sent to the parent actor. */
   | { readonly kind: "publish-imports" }
-  /** Asks the peer to resend its routes. Routes that were dropped at the prefix limit may fit now. */
+  /** Asks the peer to resend its routes, because routes that were dropped at the prefix limit may now be within the limit. */
   | { readonly kind: "request-refresh" }
 
 export interface BgpPeerActorState {
@@ -104,8 +104,8 @@ export interface BgpPeerActorState {
   /** The listener's error, if the peer cannot connect. It is reported only while the session is not established. */
   readonly listenError?: string
   /**
-   * The description of the last failure other than a TCP error, typically a NOTIFICATION. Later connection errors mention it,
-   * because it often explains why the peer refuses connections.
+   * The last session failure that was not a TCP error, typically a NOTIFICATION. It is added to the text of later connection
+   * errors, because it often explains why the peer refuses connections.
    */
   readonly cause?: string
   readonly updatesSent: number

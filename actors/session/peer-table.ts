@@ -21,8 +21,8 @@ export class DesiredPeerTable {
   #peers: readonly DesiredPeer[] = []
 
   /**
-   * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if the update carries
-   * only a version check, or if an earlier update was missed.
+   * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if an earlier update was
+   * missed, or if this update only checks that the sender and the receiver are in sync.
    */
   apply({ update }: DesiredPeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
     const previous = this.#replica.apply(update, context)

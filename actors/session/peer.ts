@@ -142,8 +142,8 @@ function configure(state: BgpPeerActorState, peer: DesiredPeer, context: BgpPeer
 }
 
 /**
- * Selects the Cease subcode for a change of settings. If the peer is now another router, the subcode is Peer De-configured, so
- * that the old router drops the routes instead of waiting for a graceful restart.
+ * Selects the Cease subcode for closing a session whose settings have changed. If the peer's address, interface or VRF changed,
+ * it is Peer De-configured. The old router then drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
   before === undefined || isSameRouter(before.session, session)

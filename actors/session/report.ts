@@ -34,8 +34,8 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Until routes are advertised, this count is an estimate: a prefix that is in several route groups is counted several
-    // times.
+    // Before the first routes are advertised, this number is an estimate. It may count a prefix once for each of its route
+    // groups.
     prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,

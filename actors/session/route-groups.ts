@@ -65,7 +65,10 @@ const buildAttributes = (
   ...(prepend !== undefined && { prepend }),
 })
 
-/** Merges two routes for one prefix. MED, prepend and communities do not depend on the order of the Services. */
+/**
+ * Merges the path attributes of two routes to one prefix. The resulting MED, AS path prepend count and communities are the same
+ * in either order.
+ */
 function mergeAttributes(first: Attributes, second: Attributes): Attributes {
   const med = pickLowest(first.med, second.med)
   const prepend = pickLowest(first.prepend, second.prepend)

@@ -11,7 +11,9 @@ export type ConnectBackoff = BgpSessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
 export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
-/** The maximum time for which a passive session refuses its peer after a failure. */
+/**
+ * The maximum back-off of a passive BGP session. After a failure, the session refuses the peer's connections during the back-off.
+ */
 const maxPassiveIdleMs = 8_000
 
 export interface ResolvedBgpSession {

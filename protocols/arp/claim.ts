@@ -10,7 +10,7 @@ export type ArpBindingDecodeError =
   | TruncatedInputError
   | { readonly kind: "ether-type"; readonly actual: number }
   | { readonly kind: "operation"; readonly actual: number }
-  /** An ordinary request, which claims no address. */
+  /** The packet is an ordinary ARP request, not a gratuitous one. */
   | { readonly kind: "not-gratuitous" }
   /** An ARP Probe, whose sender has no address yet (RFC 5227 §2.1.1). */
   | { readonly kind: "probe" }

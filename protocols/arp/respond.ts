@@ -39,7 +39,11 @@ const zeroMac = new Uint8Array(6)
  * Decides whether the interface with this MAC replies to an ARP frame, and builds the reply (RFC 826, "Packet
  * Reception"). ARP Probes and Announcements (RFC 5227) are treated like other requests. Never throws.
  */
-export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: AnnouncedAddressLookup): ArpReplyDecision {
+export function respondToArp(
+  request: Uint8Array,
+  mac: Uint8Array,
+  announcedAddresses: AnnouncedAddressLookup,
+): ArpReplyDecision {
   const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
@@ -55,7 +59,7 @@ export function respondToArp(request: Uint8Array, mac: Uint8Array, answers: Anno
   if (isGroupMac(senderMac) || areBytesEqual(senderMac, zeroMac)) {
     return { decision: "drop", reason: "group-sender", senderMac }
   }
-  const dropReason = findArpNdpDropReason(answers, target)
+  const dropReason = findArpNdpDropReason(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   const reply = {
     operation: arpOperations.reply,

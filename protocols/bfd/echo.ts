@@ -3,13 +3,13 @@ import { type Ip, ipToBytes } from "../ip.ts"
 import { bfdPorts } from "./iana.ts"
 
 /**
- * An Echo packet is addressed to its sender and sent to the neighbor's MAC, which forwards it back (RFC 5881 §4). The
- * kernel never transmits a packet to a local address, so it is built as a raw frame. The payload is a magic number, the
- * discriminator and a sequence number.
+ * A BFD Echo packet has this node's IP address as its destination, and is sent to the neighbor's MAC. The neighbor then forwards
+ * it back (RFC 5881 §4). The kernel never puts a packet for a local address on the wire, so this module builds the raw frame. The
+ * payload is a magic number, the discriminator and a sequence number.
  */
 
 export interface BfdEchoAddresses {
-  /** This node's MAC. Like `neighbourMac`, it has six bytes. */
+  /** The 6-byte MAC address of this node. */
   readonly ownMac: Uint8Array
   readonly neighbourMac: Uint8Array
   /** This node's IPv4 address. */
@@ -28,7 +28,7 @@ const ipLength = 20
 const udpLength = 8
 const payloadLength = 16
 const frameLength = ethernetLength + ipLength + udpLength + payloadLength
-/** The payload's magic number: `troupe` and a version. */
+/** The bytes that start the payload of Troupe's Echo packets: the text `troupe` and a version number. */
 const magic = Uint8Array.of(0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0, 1)
 const udp = 17
 
@@ -42,7 +42,7 @@ export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload)
   view.setUint16(12, 0x0800)
   const ip = ethernetLength
   view.setUint8(ip, 0x45)
-  // The type of service has the precedence Internetwork Control, as usual for routing protocols.
+  // Set the Type of Service byte to 0xc0 (Internetwork Control, DSCP CS6), as routing protocols usually do.
   view.setUint8(ip + 1, 0xc0)
   view.setUint16(ip + 2, frameLength - ethernetLength)
   view.setUint16(ip + 4, echo.sequence & 0xffff)

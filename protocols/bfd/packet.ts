@@ -30,7 +30,7 @@ export interface BfdPacket {
   readonly final: boolean
   readonly controlPlaneIndependent: boolean
   readonly demand: boolean
-  /** Detect Mult, from 1 to 255. */
+  /** The Detect Mult field, from 1 to 255: the number of missed packets after which the session is declared down. */
   readonly detectMultiplier: number
   /** The sender's discriminator, which is never 0. */
   readonly myDiscriminator: number

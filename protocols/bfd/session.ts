@@ -57,7 +57,7 @@ const table: { readonly [S in BfdSessionState]: { readonly [P in BfdSessionState
   up: { "admin-down": "down", down: "down" },
 }
 
-/** Number of recent Echo sequence numbers that are accepted. */
+/** A returned Echo packet is accepted only if it is among this many most recently sent ones. */
 const echoWindow = 64
 
 /** Creates a session in the AdminDown state. It stays there until an `enable` event. */
@@ -75,7 +75,10 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
   echo: { isActive: false, sequence: 0, hasReturned: false },
 })
 
-/** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
+/**
+ * Applies an event to the BFD state machine. Returns the updated session and the actions that the caller must perform. `random`
+ * is a random unsigned 32-bit integer, used for timer jitter.
+ */
 export function step(session: BfdSession, event: BfdFsmEvent, random: number): Step {
   switch (event.kind) {
     case "enable":
@@ -123,7 +126,7 @@ function onTimer(session: BfdSession, timer: BfdTimerName, random: number): Step
 /** Processes a Control packet that has been matched to this session (RFC 5880 §6.8.6). */
 function onPacket(before: BfdSession, packet: BfdPacket, random: number): Step {
   const session = endPollSequence({ ...before, remote: toRemoteState(packet) }, packet.final)
-  // "If bfd.SessionState is AdminDown, discard the packet."
+  // RFC 5880 §6.8.6: "If bfd.SessionState is AdminDown, discard the packet."
   if (session.state === "admin-down") return pace(session, random)
   const to = table[session.state][packet.state]
   const moved =
@@ -216,7 +219,10 @@ function canTransmit({ settings, state, remote, poll }: BfdSession): boolean {
   return !(remote.demand && state === "up" && remote.state === "up" && poll === "none")
 }
 
-/** Starts, restarts or cancels the transmit timer. A shorter interval applies at once, and a longer one after the next packet. */
+/**
+ * Starts, restarts or cancels the timer for periodic Control packets. A shorter transmit interval takes effect immediately. A
+ * longer one takes effect after the next packet.
+ */
 function pace(session: BfdSession, random: number): Step {
   if (!canTransmit(session)) return [{ ...session, pacedUs: 0 }, session.pacedUs === 0 ? [] : [cancel("transmit")]]
   const isDue = session.pacedUs === 0 || computeTransmitIntervalUs(session) < session.pacedUs
@@ -293,7 +299,10 @@ function watchEchoes(session: BfdSession): readonly BfdFsmEffect[] {
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
-/** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is unknown. */
+/**
+ * Returns how long a closing BFD session keeps sending AdminDown (RFC 5880 §6.8.16). Returns 0 if it has no current packet from
+ * the peer.
+ */
 export const computeAdminDownLingerMs = (session: BfdSession): number =>
   (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 

@@ -22,17 +22,21 @@ export interface BfdSession {
   readonly diagnostic: number
   /** The fields of the peer's last Control packet. Absent if none was received within the Detection Time. */
   readonly remote?: BfdRemoteState
-  /** The advertised bfd.DesiredMinTxInterval and bfd.RequiredMinRxInterval. */
+  /** The Desired Min TX Interval that this node advertises. `requiredMinRxUs` is its Required Min RX Interval. */
   readonly desiredMinTxUs: number
   readonly requiredMinRxUs: number
   /**
-   * The transmit interval in effect. It and `receiveUs` may keep their old values until a Poll Sequence ends (RFC 5880 §6.8.3).
+   * The transmit interval that is in effect. After a change, this field and `receiveUs` may keep their old values until the Poll
+   * Sequence ends (RFC 5880 §6.8.3).
    */
   readonly transmitUs: number
   readonly receiveUs: number
-  /** The state of the Poll Sequence. It is `repeat` if the intervals changed during one, so that another must follow. */
+  /**
+   * The progress of the Poll Sequence (RFC 5880 §6.5). `sent` means that one is running. `repeat` means that the intervals
+   * changed while it was running, so another Poll Sequence must follow.
+   */
   readonly poll: "none" | "sent" | "repeat"
-  /** The interval in microseconds with which the transmit timer was started, or 0 if the timer is not running. */
+  /** The transmit interval, in microseconds, that the running transmit timer is based on. It is 0 if the timer is not running. */
   readonly pacedUs: number
   readonly echo: EchoState
 }

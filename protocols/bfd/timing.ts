@@ -12,16 +12,20 @@ export const getSlowTransmitIntervalUs = (settings: BfdSettings): number => Math
 export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): number =>
   Math.max(transmitUs, remote?.requiredMinRxUs ?? initialRemoteMinRxUs)
 
-/** Returns the Detection Time (RFC 5880 §6.8.4), or undefined while the peer is unknown. */
+/** Returns the Detection Time (RFC 5880 §6.8.4). Returns undefined if the session has no current Control packet from the peer. */
 export const computeDetectionTimeUs = ({ receiveUs, remote }: BfdSession): number | undefined =>
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
-/** Returns the peer's Detection Time for our packets, or undefined while the peer is unknown. */
+/**
+ * Returns how long the peer waits for this node's packets before it declares the session down. Returns undefined if the session
+ * has no current Control packet from the peer.
+ */
 export const computeRemoteDetectionTimeUs = (session: BfdSession): number | undefined =>
   session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTransmitIntervalUs(session)
 
 /**
- * Returns 75 to 100% of the interval, or at most 90% with a Detect Mult of 1 (RFC 5880 §6.8.7). `random` is uniform in 0 … 2³²−1.
+ * Applies jitter to a transmit interval (RFC 5880 §6.8.7). The result is 75 to 100% of the interval, or 75 to 90% if Detect Mult
+ * is 1. `random` is a random unsigned 32-bit integer.
  */
 export function applyJitterMs(intervalUs: number, detectMultiplier: number, random: number): number {
   const span = detectMultiplier === 1 ? 0.15 : 0.25

@@ -40,7 +40,9 @@ const byCode: ReadonlyMap<number, Name> = new Map(
   (Object.keys(attributeCodecs) as Name[]).map((name) => [attributeCodecs[name].code, name]),
 )
 
-/** The attributes whose duplicate resets the session: MP_REACH_NLRI and MP_UNREACH_NLRI (RFC 7606 §3). */
+/**
+ * The type codes of MP_REACH_NLRI and MP_UNREACH_NLRI. If an UPDATE has one of them twice, the session is reset (RFC 7606 §3).
+ */
 const onceOnly: ReadonlySet<number> = new Set([14, 15])
 
 /**

@@ -11,7 +11,7 @@ export type SessionDownReason =
   | { readonly kind: "restarting" }
   | { readonly kind: "stopped"; readonly notification: BgpNotification }
 
-/** Describes the reason for logs and status. */
+/** Describes why a BGP session went down, for logs and status output. */
 export function describeDownReason(cause: SessionDownReason): string {
   switch (cause.kind) {
     case "connect-failed":

@@ -4,7 +4,10 @@ import { parsePrefix, type Prefix, prefixContains } from "../prefix.ts"
 const parsePrefixes = (...texts: readonly string[]): readonly Prefix[] =>
   texts.map((text) => parsePrefix(text)).filter((prefix) => prefix !== undefined)
 
-/** Unroutable ranges: this host, loopback, link-local, multicast and reserved (RFC 6890, RFC 1122 §3.2.1.3). */
+/**
+ * The address ranges that cannot be routed: "this network", loopback, link-local, multicast and reserved (RFC 6890, RFC 1122
+ * §3.2.1.3).
+ */
 const notRouted = parsePrefixes(
   "0.0.0.0/8",
   "127.0.0.0/8",

@@ -36,7 +36,7 @@ export interface CapabilityOffer {
 export interface OfferedGracefulRestart {
   /** How long the peer may keep our routes after the session ends. At most 4095. */
   readonly seconds: number
-  /** The Restart State bit. */
+  /** The Restart State bit, which says that the sender has just restarted (RFC 4724 §3). */
   readonly restarting: boolean
 }
 
@@ -167,7 +167,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], BgpPr
   return ok(capabilities)
 }
 
-/** Builds the error for a recognized but malformed parameter, which has subcode 0 (RFC 4271 §6.2). */
+/** Builds the error for a malformed optional parameter in an OPEN message. Its subcode is 0 (RFC 4271 §6.2). */
 const rejectParameter = (reason: string): BgpErrorResult => toBgpErrorResult(bgpErrorCode.open, 0, reason)
 
 function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {

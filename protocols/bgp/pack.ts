@@ -17,7 +17,10 @@ import { concatBytes, toDataView } from "./writer.ts"
 export interface PrefixesWithAttributes {
   /** The path attributes of the prefixes. They contain no NEXT_HOP if `mp` is set. */
   readonly attributes: PathAttributes
-  /** The next hop for MP_REACH_NLRI (RFC 4760). If absent, the prefixes go into the UPDATE's NLRI field. */
+  /**
+   * The next hop and address family for the MP_REACH_NLRI attribute (RFC 4760). If absent, the prefixes are sent in the UPDATE's
+   * NLRI field.
+   */
   readonly mp?: MpNextHop & { readonly family: IpFamily }
   readonly prefixes: readonly Prefix[]
 }
@@ -94,8 +97,8 @@ const mpUnreachCode = 15
 const attributeHeader = 4
 
 /**
- * Builds an UPDATE with only path attributes. Its routes are in the first one, MP_REACH_NLRI or MP_UNREACH_NLRI (RFC 7606
- * §5.1).
+ * Builds an UPDATE that has only path attributes. The first attribute must be MP_REACH_NLRI or MP_UNREACH_NLRI, which carries the
+ * routes (RFC 7606 §5.1).
  */
 function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Array {
   const all = concatBytes(attributes)
@@ -106,7 +109,10 @@ function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Arra
   return bytes
 }
 
-/** Returns the maximum size of attributes that leaves space for one prefix of any family with two next hops. */
+/**
+ * Returns the maximum size of the path attributes in an UPDATE of `limit` octets. It leaves room for one IPv6 prefix with a
+ * global and a link-local next hop.
+ */
 export const getMaxAttributesLength = (limit = maxBgpMessageLength): number =>
   limit - bgpHeaderLength - 4 - attributeHeader - 37 - 17
 

@@ -69,7 +69,7 @@ function withHeader(type: number, body: Uint8Array): Uint8Array {
   return bytes
 }
 
-/** Writes the header of a message whose length is that of the buffer. */
+/** Writes the BGP header at the start of `message`. The Length field is set to the size of `message`. */
 export function writeBgpHeader(message: Uint8Array, type: number): void {
   message.fill(0xff, 0, 16)
   const view = toDataView(message)
@@ -98,7 +98,8 @@ export function decode(
     case bgpMessageType.keepalive:
       return body.length === 0 ? ok({ kind: "keepalive" }) : rejectLength(bytes.length)
     case bgpMessageType.routeRefresh:
-      // An invalid length has its own error code, and the NOTIFICATION includes the message (RFC 7313 §5).
+      // A ROUTE-REFRESH with an invalid length has its own error code. The NOTIFICATION must quote the whole message (RFC 7313
+      // §5).
       if (body.length !== 4)
         return toBgpErrorResult(
           bgpErrorCode.routeRefresh,

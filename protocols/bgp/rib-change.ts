@@ -1,4 +1,4 @@
-/** The fields of a route group that the comparison reads. */
+/** A route group, reduced to its prefixes. `diffRouteGroups` needs no other field. */
 interface Group {
   readonly prefixes: readonly string[]
 }
@@ -33,7 +33,10 @@ export function diffRouteGroups<G extends Group>(
   return { added, removed }
 }
 
-/** Returns the added prefixes and collects the removed ones in `removed`. Returns undefined if `after` is not sorted. */
+/**
+ * Compares two sorted prefix lists. Returns the prefixes that are only in `after`, and adds those that are only in `before` to
+ * `removed`. Returns undefined if `after` is not sorted.
+ */
 function diffSortedPrefixes(
   before: readonly string[],
   after: readonly string[],
@@ -44,7 +47,7 @@ function diffSortedPrefixes(
   let last = ""
   for (const prefix of after) {
     let old = before[at]
-    // Only new prefixes have to be checked for sort order, because `before` is already sorted.
+    // Check the sort order only where the two lists differ, because `before` is known to be sorted.
     if (prefix !== old) {
       if (prefix <= last) return undefined
       while (old !== undefined && old < prefix) {

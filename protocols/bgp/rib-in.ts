@@ -14,7 +14,7 @@ export interface RouteImportPolicy {
   readonly maximum: number
 }
 
-/** One route of a peer that passed the policy. */
+/** A route that was received from a BGP peer and accepted by the import policy. */
 export interface ReceivedRoute {
   readonly prefix: Prefix
   readonly nextHop: Ip
@@ -70,7 +70,7 @@ export interface RouteImportResult {
   readonly exceeded?: IpFamily
 }
 
-/** Creates counters that are all zero. */
+/** Creates the counters of rejected routes, with zero for each reason. */
 export const createRejectedRouteCounts = (): RejectedRouteCounts => ({
   malformed: 0,
   filtered: 0,

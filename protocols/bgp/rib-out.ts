@@ -17,14 +17,14 @@ interface OutAttributes {
   readonly localPref: number
   readonly communities: readonly string[]
   readonly med?: number
-  /** How often to prepend the local AS number, for external peers. */
+  /** The number of extra times that the local AS number is prepended to the AS path. It applies only to eBGP peers. */
   readonly prepend?: number
 }
 
 /** The routes sent to a peer. It maps each prefix to a string that identifies the path attributes that it was sent with. */
 export type SentRoutes = ReadonlyMap<string, string>
 
-/** The session parameters that affect outgoing routes. */
+/** The parameters of a BGP session that are needed to build UPDATE messages for its peer. */
 export interface RibOutContext extends AttributeEncodingOptions {
   readonly myASN: number
   readonly peerASN: number
@@ -43,16 +43,18 @@ export type NextHop =
   | { readonly kind: "unwanted" }
 
 export interface RibOutDiff {
-  /** New or changed routes, by attribute set. */
+  /** The new or changed routes to announce, grouped by path attributes. */
   readonly announce: readonly KeyedGroup[]
   readonly withdraw: readonly Prefix[]
-  /** The routes that cannot be advertised to this peer. Those that were sent earlier are also in `withdraw`. */
+  /**
+   * The routes that cannot be advertised to this peer. If such a route was advertised earlier, it is also listed in `withdraw`.
+   */
   readonly refused: readonly UnadvertisableRoute[]
-  /** Number of desired prefixes, including refused ones. */
+  /** The number of prefixes that should be advertised to the peer, including those that cannot be advertised. */
   readonly wanted: number
   /**
-   * A snapshot of the desired routes, with which the next comparison can be incremental. Absent if a prefix cannot be
-   * advertised or is in several groups.
+   * A snapshot of the desired routes. Pass it to the next `diffRibOut` call, which then examines only what has changed. Absent if
+   * a prefix cannot be advertised or is in several route groups.
    */
   readonly baseline?: RibOutSnapshot
 }
@@ -80,10 +82,10 @@ export interface UnadvertisableRoute {
   readonly reasons: string
 }
 
-/** An encoded UPDATE and its effect on the Adj-RIB-Out. */
+/** An encoded UPDATE message, with the prefixes that it announces or withdraws. */
 export interface RibOutUpdate {
   readonly bytes: Uint8Array
-  /** The key that identifies the attributes of the prefixes. Absent if the UPDATE withdraws them. */
+  /** A string that identifies the path attributes with which the prefixes are announced. Absent if the UPDATE withdraws them. */
   readonly key?: string
   readonly prefixes: readonly Prefix[]
 }
@@ -108,7 +110,7 @@ function diffFromBaseline(
   sent: SentRoutes,
   context: RibOutContext,
 ): RibOutDiff | undefined {
-  // If more than half of the routes are withdrawn, a full comparison is cheaper than this incremental one.
+  // If fewer than half of the previous prefixes remain, it is cheaper to compare all routes than to process each change.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -116,7 +118,8 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is in two groups, whose communities must be merged. Only the full comparison can do that, so give up here.
+      // The prefix is in two route groups, so their communities must be merged. Fall back to comparing all routes, which does
+      // that.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -228,7 +231,7 @@ function indexWantedRoutes(groups: readonly OutgoingRouteGroup[]): Wanted {
   }
 }
 
-/** A fast path of `indexWantedRoutes` for a single group with sorted prefixes. It avoids building a map of all prefixes. */
+/** A faster variant of `indexWantedRoutes` for a single route group with sorted prefixes. It builds no map of the prefixes. */
 function indexSingleGroup({ prefixes, ...attributes }: OutgoingRouteGroup): Wanted {
   const group = internAttributes(attributes, new Map())
   let all: ReadonlySet<string> | undefined
@@ -262,7 +265,7 @@ export function indexAttributesByPrefix(groups: readonly OutgoingRouteGroup[]): 
   return byPrefix
 }
 
-/** Interns attributes, so that equal attributes are the same object. */
+/** Returns one shared object for all path attributes that are equal. `byKey` caches these objects. */
 function internAttributes(attributes: OutAttributes, byKey: Map<string, Keyed>): Keyed {
   const key = toAttributeKey(attributes)
   let known = byKey.get(key)
@@ -278,7 +281,10 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
   return `${localPref} ${sorted}${med === undefined ? "" : ` med ${med}`}${prepend ? ` prepend ${prepend}` : ""}`
 }
 
-/** Creates an empty route group with these path attributes, or returns the reason why such routes cannot be advertised. */
+/**
+ * Creates an empty route group for routes with these path attributes. If such routes cannot be advertised, returns the reason
+ * instead.
+ */
 function createGroup(route: Keyed, family: IpFamily, context: RibOutContext): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}

@@ -6,7 +6,10 @@ export interface SentAndPendingRouteGroup extends Omit<OutgoingRouteGroup, "pref
   readonly waiting: readonly string[]
 }
 
-/** Groups a peer's routes for display, without the prefixes for which `isSkipped` returns true. */
+/**
+ * Groups the routes for a peer by path attributes, and splits each group into sent and pending prefixes. Prefixes for which
+ * `isSkipped` returns true are left out.
+ */
 export function groupSentAndPendingRoutes(
   groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
@@ -26,5 +29,8 @@ export function groupSentAndPendingRoutes(
   return [...byKey.values()]
 }
 
-/** The value that replaces a sent route's attribute key after a ROUTE-REFRESH. It matches no real key, so the route is resent. */
+/**
+ * A placeholder for the path attributes with which a route was sent. It is stored after a ROUTE-REFRESH. It differs from all real
+ * attributes, so the route appears changed and is sent again.
+ */
 export const resendMarkerAttributeKey = "?"

@@ -47,7 +47,10 @@ export interface BgpSessionConfig {
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
 }
 
-/** The capabilities to advertise. The state machine sets the Restart State bit itself. */
+/**
+ * The capabilities that a BGP session advertises in its OPEN. The Restart State bit is left out, because the state machine sets
+ * it.
+ */
 export type SessionCapabilityOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
@@ -58,7 +61,9 @@ export interface BgpSession {
   readonly state: BgpFsmState
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
-  /** The ConnectRetryCounter: attempts since the session was last stable. */
+  /**
+   * The number of connection attempts since the session last stayed established for `backoffResetUptimeMs` (ConnectRetryCounter).
+   */
   readonly failures: number
   /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
   readonly wasEstablished: boolean
@@ -99,7 +104,7 @@ function buildOffer({ config, wasEstablished }: BgpSession): CapabilityOffer {
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
 
-/** The timers of a session. `stable` resets the reconnect backoff. */
+/** The timers of a BGP session. `stable` fires when the session has been up long enough to reset the reconnect back-off. */
 export type BgpTimerName = "retry" | "hold" | "keepalive" | "stable"
 
 /** An action that the caller of `step` must perform. */
@@ -122,7 +127,7 @@ export type BgpFsmEffect =
     }
 
 type Step = readonly [BgpSession, readonly BgpFsmEffect[]]
-/** The handler of one event in one state. `random` is uniform in 0 … 2³²−1. */
+/** A function that handles one kind of event in one BGP state. `random` is a random unsigned 32-bit integer. */
 type Cell<K extends BgpFsmEvent["kind"]> = (
   session: BgpSession,
   event: Extract<BgpFsmEvent, { kind: K }>,
@@ -144,7 +149,10 @@ export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
   wasEstablished: false,
 })
 
-/** Applies an event and returns the next session with its effects. `random` is uniform in 0 … 2³²−1. */
+/**
+ * Applies an event to the BGP state machine. Returns the updated session and the actions that the caller must perform. `random`
+ * is a random unsigned 32-bit integer, used for timer jitter.
+ */
 export function step(session: BgpSession, event: BgpFsmEvent, random: number): Step {
   const cell = table[session.state][event.kind] as (session: BgpSession, event: BgpFsmEvent, random: number) => Step
   return cell(session, event, random)
@@ -216,7 +224,7 @@ const unconnected = {
   stop: (session, event) => stopWith(session, event.notification, []),
 } satisfies Partial<Table["idle"]>
 
-/** Handlers by state and event. The type requires every combination. */
+/** The BGP state machine: a handler for each state and event. The `Table` type ensures that no combination is missing. */
 const table: Table = {
   idle: {
     ...unconnected,
@@ -228,7 +236,7 @@ const table: Table = {
   connect: {
     ...unconnected,
     start: ignore,
-    // The running connection attempt has its own timeout, which causes a `tcp-closed` event.
+    // Ignore this timer. The running connection attempt has its own timeout, which ends it with a `tcp-closed` event.
     "retry-timer": ignore,
     "tcp-opened": onTcpOpened,
     "tcp-closed": (session, { error }, random) =>
@@ -285,10 +293,10 @@ const table: Table = {
     "stable-timer": (session) => [{ ...session, failures: 0 }, []],
     open: rejectUnexpected,
     keepalive: (session) => [session, restartHold(session)],
-    // Only the hold timer is handled here. `rib-in.ts` processes the routes.
+    // For the state machine, an UPDATE only restarts the hold timer. Its routes are processed in `rib-in.ts`.
     update: (session) => [session, restartHold(session)],
-    // Ignore a request without the capability or for a family that was not negotiated (RFC 2918 §4). BoRR and EoRR markers are
-    // ignored too (RFC 7313 §4.2).
+    // Ignore the request if route refresh or the address family was not negotiated (RFC 2918 §4). Also ignore the Beginning and
+    // End of Route Refresh markers (RFC 7313 §4.2).
     "route-refresh": (session, { refresh }) => {
       const family = afiSafiToFamily(refresh)
       const { routeRefresh = "no", families = [] } = session.negotiated ?? {}
@@ -316,7 +324,7 @@ function wait(session: BgpSession): Step {
   return [next, [buildStateChange(session, next)]]
 }
 
-/** Returns the effects that start a session's timers again. It is used when the session has won a connection collision. */
+/** Returns the actions that restart the hold and keepalive timers of a session that has won a connection collision. */
 export const restartSessionTimers = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
   if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]

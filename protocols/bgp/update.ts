@@ -63,7 +63,7 @@ export function decodeUpdateBody(
 ): Result<ReceivedBgpUpdate, BgpProtocolError> {
   const fields = splitBody(body)
   if (fields === undefined) {
-    // Without these lengths the NLRI cannot be located, so the session must be reset (RFC 7606 §3 (b), §5.3).
+    // The length fields are invalid, so the NLRI cannot be located and the session must be reset (RFC 7606 §3 (b), §5.3).
     return toBgpErrorResult(
       bgpErrorCode.update,
       updateErrorSubcode.malformedAttributeList,

@@ -5,6 +5,6 @@ export interface IpMacBinding {
   readonly ip: Ip
   /** The MAC that claims the address. It shares memory with the received frame. */
   readonly mac: Uint8Array
-  /** True if the packet was unsolicited. */
+  /** True for a gratuitous ARP packet or an unsolicited Neighbor Advertisement. */
   readonly gratuitous: boolean
 }

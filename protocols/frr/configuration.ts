@@ -52,7 +52,7 @@ export interface FrrRouteGroup {
   readonly communities: readonly string[]
   /** MULTI_EXIT_DISC. If absent, FRR's default applies. */
   readonly med?: number
-  /** How many times the AS number is prepended to the AS path, which has it once already. */
+  /** The number of extra times that the local AS number is prepended to the AS path. */
   readonly prepend?: number
   /** The prefixes of the routes, in canonical CIDR notation. */
   readonly prefixes: readonly string[]
@@ -71,8 +71,8 @@ export interface FrrBfdProfile {
 }
 
 /**
- * Returns the neighbor's ID, which prefixes the names of its route maps and prefix lists. Users' `bgpextras` refer to
- * these.
+ * Returns the ID of a BGP neighbor. The names of its route maps and prefix lists start with this ID. Users refer to those names
+ * in the `bgpextras` ConfigMap.
  */
 export const formatNeighbourId = (at: string, vrf: string | undefined): string =>
   vrf === undefined ? at : `${at}-${vrf}`
@@ -107,10 +107,13 @@ export const listRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[]
   sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function groupPrefixesBy<K>(routes: readonly FrrRouteGroup[], values: (group: FrrRouteGroup) => readonly K[]) {
+export function groupPrefixesBy<K>(
+  routes: readonly FrrRouteGroup[],
+  getAttributeValues: (group: FrrRouteGroup) => readonly K[],
+) {
   const byValue = new Map<K, string[]>()
   for (const group of routes)
-    for (const value of values(group)) {
+    for (const value of getAttributeValues(group)) {
       const known = byValue.get(value)
       if (known === undefined) byValue.set(value, [...group.prefixes])
       else known.push(...group.prefixes)

@@ -162,7 +162,8 @@ function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: nu
 }
 
 /**
- * Builds one route map entry for each attribute value, such as a community, and IP family. They are sorted by prefix list name.
+ * Builds one FRR route map entry for each combination of IP family and attribute value, such as a community. The entries are
+ * sorted by the name of their prefix list.
  */
 function buildRouteMapEntries<K>(
   routes: readonly FrrRouteGroup[],

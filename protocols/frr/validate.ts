@@ -5,7 +5,10 @@ const maxPasswordLength = 80
 
 const isWord = (text: string): boolean => /^[!-~]+$/.test(text)
 
-/** Returns an error message if a field would break out of its token or line in `frr.conf`, otherwise undefined. */
+/**
+ * Returns an error message if a neighbor setting has characters that would corrupt `frr.conf`, such as a newline. Otherwise
+ * returns undefined.
+ */
 export function validateFrrNeighbour(
   { at, password, bfdProfile }: Pick<FrrNeighborConfig, "at" | "password" | "bfdProfile">,
   { vrf }: Pick<FrrRouter, "vrf">,

@@ -1,6 +1,9 @@
 import type { Ip } from "../ip.ts"
 
-/** The kinds of heartbeat messages. A kind is encoded as its index in this list, as are the values of the next two lists. */
+/**
+ * The kinds of heartbeat messages. On the wire, a kind is its index in this list. `nodeFailureCauses` and `addressOwnershipRanks`
+ * are encoded in the same way.
+ */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 export const nodeFailureCauses = [
   "process-dead",
@@ -27,21 +30,26 @@ export interface Heartbeat {
   /** The recipient's node name. Empty in a hello or an alert. */
   readonly to: string
   /**
-   * A number that identifies the pinging speaker's run. Together with the timestamp `sentMs`, it is the nonce of a ping. The
-   * ack repeats both values.
+   * A number that distinguishes one start of the pinging speaker from the next. An ack repeats this number and the timestamp
+   * `sentMs`, which together identify the ping that it answers.
    */
   readonly session: number
   readonly sentMs: number
   /**
-   * In an ack, a one-byte counter that changes each time the sender declares the recipient down. It is 0 if that never
-   * happened.
+   * Set in an ack. This one-byte counter changes each time the sender declares the recipient's node down, and is 0 before the
+   * first time.
    */
   readonly downCount: number
   /** The nodes that do not answer the sender's pings. An ack lists only nodes that the acknowledged ping asked about. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
-  /** Whether the sender announces certain Service addresses. An ack lists the same addresses as the ping that it acknowledges. */
+  /**
+   * Service addresses, each with whether the sender announces it. An ack lists the same addresses as the ping that it answers.
+   */
   readonly addresses: readonly HeartbeatAddressOwnership[]
-  /** In an ack, a Service address that the sender announces. The recipient tests whether it gets ARP or NDP replies for it. */
+  /**
+   * Set in an ack: one of the Service addresses that the sender announces. The recipient uses it to test whether the sender
+   * answers ARP or NDP requests.
+   */
   readonly sample: Ip | undefined
 }
 
@@ -50,12 +58,13 @@ export interface HeartbeatSuspectedNode {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause
-  /** Set in an ack if the sender has already declared this node down. Otherwise `cause` is only the sender's own suspicion. */
+  /** Set in an ack if the sender has already declared the node `name` down. If it is absent, the sender only suspects that. */
   readonly isConfirmed?: true
 }
 
 /**
- * Whether the sender of a heartbeat announces one Service address, and how it ranks itself against the recipient as the owner.
+ * The part of a heartbeat about one Service address. It says whether the sender announces the address, and whether the sender
+ * thinks that it or the recipient should announce it.
  */
 export interface HeartbeatAddressOwnership {
   readonly ip: Ip

@@ -31,10 +31,14 @@ export interface EncryptionParameters {
 }
 
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
-export function encryptGossip(plain: Uint8Array, encryption: EncryptionParameters, additional: Uint8Array): Uint8Array {
+export function encryptGossip(
+  plain: Uint8Array,
+  encryption: EncryptionParameters,
+  authenticatedData: Uint8Array,
+): Uint8Array {
   const { key, nonce, version = 1 } = encryption
   const cipher = createCipheriv(getAlgorithm(key), key, nonce)
-  cipher.setAAD(additional)
+  cipher.setAAD(authenticatedData)
   const sealed = cipher.update(version === 0 ? pad(plain) : plain)
   cipher.final()
   return Buffer.concat([Uint8Array.of(version), nonce, sealed, cipher.getAuthTag()])
@@ -48,7 +52,7 @@ export function getEncryptedLength(plainBytes: number, version: GossipEncryption
 export function decryptGossip(
   payload: Uint8Array,
   keys: readonly Uint8Array[],
-  additional: Uint8Array,
+  authenticatedData: Uint8Array,
   onKeyMatched?: (key: Uint8Array) => void,
 ): Result<Uint8Array, GossipDecryptionError> {
   const version = payload[0]
@@ -61,7 +65,7 @@ export function decryptGossip(
   const tag = payload.subarray(payload.length - TAG_BYTES)
   for (const key of keys) {
     const decipher = createDecipheriv(getAlgorithm(key), key, nonce)
-    decipher.setAAD(additional)
+    decipher.setAAD(authenticatedData)
     decipher.setAuthTag(tag)
     const plain = decipher.update(sealed)
     try {
@@ -89,7 +93,10 @@ function unpad(plain: Uint8Array): Result<Uint8Array, GossipDecryptionError> {
   return ok(plain.subarray(0, plain.length - added))
 }
 
-/** Derives the keys of all MetalLB versions since v0.14.0 from a secret. Each version accepts only its own. */
+/**
+ * Derives both gossip encryption keys from the memberlist secret: the key of MetalLB v0.14.0 to v0.15, and the key of v0.16 and
+ * later. Each MetalLB version accepts only one of them.
+ */
 export const deriveMetallbGossipKeys = (secret: Uint8Array): readonly Uint8Array[] => [
   deriveLegacyGossipKey(secret),
   deriveDigestKey(secret),

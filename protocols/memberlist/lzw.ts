@@ -21,9 +21,7 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
   const table = new Map<number, number>()
   let width = MIN_WIDTH
   let highest = END
-  /**
-   * Advances to the next free LZW code after a code is written. Returns false if the dictionary was full and has been cleared.
-   */
+  /** Advances to the next unused LZW code. If the dictionary is full, clears it and returns false. */
   const countUp = (): boolean => {
     highest++
     if (highest === 1 << width) width++

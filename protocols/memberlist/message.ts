@@ -70,17 +70,22 @@ const userHeaderFields = { UserMsgLen: countFieldCodec }
  * sent to the source address and port in the message, if they are set.
  */
 export type GossipPing = { readonly kind: "ping" } & DecodedMsgpackStruct<typeof pingFields>
-/** A request to ping `target` (4 or 16 bytes) on the sender's behalf. */
+/** A gossip message that asks the receiver to ping another member for the sender. `target` is that member's IP address. */
 export type GossipIndirectPing = { readonly kind: "indirect-ping" } & DecodedMsgpackStruct<typeof indirectPingFields>
 /** The reply to a ping, with the same sequence number. */
 export type GossipAck = { readonly kind: "ack" } & DecodedMsgpackStruct<typeof ackFields>
-/** A relay's report that the target of an indirect ping did not respond. */
+/** The reply of a member that was asked to ping another member (an indirect ping) and got no answer. */
 export type GossipNack = { readonly kind: "nack" } & DecodedMsgpackStruct<typeof nackFields>
-/** Declares a node suspect. The node can refute that with a higher incarnation. */
+/**
+ * A gossip message that says that a member may have failed. The member can refute it by announcing a higher incarnation number.
+ */
 export type MemberSuspectMessage = { readonly kind: "suspect" } & DecodedMsgpackStruct<typeof accusationFields>
-/** Declares a node dead. If `from` is the node itself, it has left gracefully. */
+/** A gossip message that declares a member dead. If `from` names that same member, the member has left gracefully. */
 export type MemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct<typeof accusationFields>
-/** Declares a node alive. `addr` has 4 or 16 bytes and is forwarded unchanged, because memberlist compares the raw bytes. */
+/**
+ * A gossip message that declares a member alive. `addr` is the member's IP address in 4 or 16 bytes. It is forwarded unchanged,
+ * because memberlist compares the raw bytes.
+ */
 export type MemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
 export type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
 export type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
@@ -94,7 +99,7 @@ export interface GossipPushPullMessage {
   readonly userState: Uint8Array
 }
 
-/** The messages sent over UDP. */
+/** The gossip messages that are sent over UDP. */
 export type GossipUdpMessage =
   | GossipPing
   | GossipIndirectPing
@@ -104,7 +109,7 @@ export type GossipUdpMessage =
   | MemberAliveMessage
   | MemberDeadMessage
   | GossipUserMessage
-/** The messages sent over TCP. */
+/** The gossip messages that are sent over TCP. */
 export type GossipTcpMessage = GossipPing | GossipAck | GossipErrorMessage | GossipPushPullMessage | GossipUserMessage
 
 export type GossipMessageDecodeError =
@@ -115,7 +120,7 @@ export type GossipMessageDecodeError =
   | { readonly kind: "too-long"; readonly actual: number; readonly limit: number }
 
 type StructMessage = Exclude<GossipUdpMessage | GossipTcpMessage, GossipUserMessage | GossipPushPullMessage>
-/** The type byte and codec of each message. */
+/** The type byte and the msgpack codec of each kind of gossip message. */
 const rows: { readonly [K in StructMessage["kind"]]: Row<Extract<StructMessage, { kind: K }>> } = {
   ping: defineRow(memberlistMessageType.ping, defineMsgpackStruct("ping", pingFields)),
   "indirect-ping": defineRow(
@@ -251,7 +256,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Saves the reader's offset in `progress` and returns the value just read. Returns undefined if the reader has an error. */
+/** Records in `progress` how far decoding has come, and returns `value`. Returns undefined if reading `value` has failed. */
 function advanceProgress<T>(reader: MsgpackReader, progress: PushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

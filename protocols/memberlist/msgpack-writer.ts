@@ -1,6 +1,9 @@
 const encoder = new TextEncoder()
 
-/** Writes the old msgpack specification exactly as memberlist's Go codec does. The buffer grows as needed. */
+/**
+ * Writes msgpack values byte for byte as memberlist's Go library does. It uses the old msgpack format, which has no `str8` or
+ * `bin`.
+ */
 export class MsgpackWriter {
   #bytes = new Uint8Array(128)
   #view = new DataView(this.#bytes.buffer)

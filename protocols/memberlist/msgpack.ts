@@ -10,7 +10,8 @@ export type MsgpackError =
   | { readonly kind: "not-utf8"; readonly field: string }
 
 /**
- * The maximum length of a byte string that is encoded as an array of numbers. Go's codec reads that form, but never writes it.
+ * The maximum length of a byte string that arrives as a msgpack array of numbers. Go's msgpack library accepts this form, but
+ * never sends it.
  */
 const maxArrayLength = 512
 
@@ -38,7 +39,7 @@ export class MsgpackReader {
     return undefined
   }
 
-  /** Advances by `count` bytes and returns their offset, or undefined if too few remain. */
+  /** Consumes `count` bytes of the input and returns the offset of the first. Returns undefined if the input is too short. */
   #advance(count: number): number | undefined {
     if (this.error) return undefined
     const need = this.offset + count
@@ -48,7 +49,9 @@ export class MsgpackReader {
     return from
   }
 
-  /** Records a `truncated` error if fewer than `values` bytes remain, because every msgpack value takes at least one byte. */
+  /**
+   * Checks that the input can still hold this many msgpack values, at one byte each. Records a `truncated` error if it cannot.
+   */
   #expect(values: number): void {
     const need = this.offset + values
     if (need > this.bytes.length) this.fail({ kind: "truncated", need, actual: this.bytes.length })

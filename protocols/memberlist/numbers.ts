@@ -17,31 +17,32 @@ export const memberlistMessageType = {
   label: 244,
 } as const
 
-/** State of a node in a push/pull entry. */
+/** The codes for a member's state in a push/pull message, which carries a node's full member list. */
 export const memberlistNodeState = { alive: 0, suspect: 1, dead: 2, left: 3 } as const
 
 /**
- * The six version bytes that every MetalLB speaker sends: the minimum, maximum and current version of the memberlist protocol,
- * then of the application's protocol. Troupe always sends these, because fewer than six bytes crash memberlist 0.5.1.
+ * The six version bytes that every MetalLB speaker sends in gossip. The first three are the minimum, maximum and current version
+ * of the memberlist protocol. The last three are the same for the application. Troupe always sends all six, because memberlist
+ * 0.5.1 crashes on fewer.
  */
 export const memberlistVersionBytes: Uint8Array = Uint8Array.of(1, 5, 2, 0, 0, 0)
 
 /** The size limits of gossip messages. */
 export const memberlistLimits = {
-  /** Maximum number of messages in a compound message, whose count is one byte. */
+  /** The maximum number of gossip messages that one compound message can bundle. The number is stored in one byte. */
   compoundParts: 255,
   metaBytes: 512,
   /** Maximum length of a node name, as in Kubernetes. */
   nameLength: 253,
   /** Maximum size of a datagram. */
   packetBytes: 65_536,
-  /** Maximum decompressed size of all parts of a packet. */
+  /** The maximum total size in bytes of the messages in one gossip datagram, after decompression. */
   packetInflatedBytes: 1 << 20,
   /** Maximum number of messages in a packet, including nested and invalid ones. A packet of 1400 bytes holds about 40. */
   packetMessages: 1024,
-  /** Maximum nesting of compound and compressed messages. Real nodes nest two levels deep. */
+  /** The maximum depth to which compound and compressed gossip messages may be nested. Normal senders use two levels. */
   packetDepth: 6,
-  /** Maximum size of a stream, as in memberlist. */
+  /** The maximum size in bytes of a gossip message over TCP, as in memberlist. */
   streamBytes: 20 << 20,
 } as const
 
@@ -52,13 +53,13 @@ export const maxGossipMembers = 8192
 export interface GossipStreamLimits {
   /** The maximum size of the message in bytes. It applies both before and after decompression. */
   readonly bytes: number
-  /** Maximum number of entries in a push/pull. */
+  /** The maximum number of members in a push/pull message, which carries a node's full member list. */
   readonly nodes: number
 }
 
 /**
- * Returns the size limits of a gossip TCP stream for a cluster of this size. One member's entry takes 85 to 850 bytes, and
- * compression can enlarge it by 50%. A fixed allowance covers members that this node does not know yet.
+ * Returns the size limits of a gossip message over TCP, for a cluster with `knownNodes` members. Each member takes 85 to 850
+ * bytes, and up to 50% more when compressed. The limits leave room for members that this node does not know yet.
  */
 export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
   bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),

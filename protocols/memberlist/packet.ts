@@ -46,7 +46,7 @@ export type GossipPacketDecodeError =
 
 export interface GossipPacket {
   readonly messages: readonly GossipUdpMessage[]
-  /** Errors of parts that could not be decoded. The other parts remain valid. */
+  /** The errors of those messages in the packet that could not be decoded. The packet's other messages are still valid. */
   readonly errors: readonly GossipPacketDecodeError[]
 }
 

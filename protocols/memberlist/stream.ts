@@ -50,10 +50,13 @@ export type GossipStreamDecodeError =
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }
   | { readonly kind: "not-encrypted" }
-  /** The message arrived in so many small chunks that parsing it again for each would be too expensive. */
+  /** The message arrived in too many small TCP chunks. Parsing it again after each chunk would take too much CPU time. */
   | { readonly kind: "too-many-pieces" }
 
-/** Encodes and compresses a message. This is the expensive step, and its result can be cached. */
+/**
+ * Encodes a gossip message for TCP, and optionally compresses it. This is separate from encryption, so that callers can cache the
+ * result.
+ */
 export function encodeAndCompressGossipStream(message: GossipTcpMessage, shouldCompress: boolean): Uint8Array {
   const plain = encodeGossipTcpMessage(message)
   return shouldCompress ? compressGossipMessage(plain) : plain
@@ -96,13 +99,13 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * The maximum ratio of parsed bytes to received bytes, which limits the CPU time that a sender can cause. An incomplete entry
- * is parsed again whenever a chunk arrives. Well-behaved nodes cause a ratio of at most two.
+ * Limits the CPU time that a sender can consume: at most this many bytes are parsed per received byte. Bytes are parsed
+ * repeatedly, because an incomplete member entry is parsed again with each new chunk. Normal senders stay within a factor of two.
  */
 const maxReparseFactor = 4
-/** The number of bytes that may be parsed beyond the limit that `maxReparseFactor` sets. */
+/** The number of bytes that may always be parsed again, in addition to `maxReparseFactor` times the received bytes. */
 const reparseAllowanceBytes = 64 << 10
-/** The number of bytes that a gossip stream may have beyond its message size limit, for the label and encryption headers. */
+/** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
 
 /** Decodes one gossip message from a TCP stream that arrives in chunks of any size. Never throws. */
@@ -187,7 +190,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // The decoder counts `need` from the start of the message, so add the length of the label header.
+    // `need` is the message's minimum length. The buffer also holds the label header before the message, so add its length.
     this.#need = header.value + message.error.need
     return undefined
   }
@@ -205,7 +208,7 @@ export class GossipStreamDecoder {
     return plain.ok ? this.#inflate(plain.value) : plain
   }
 
-  /** Decompresses and decodes a message. Returns `truncated` only if more data from the stream can complete it. */
+  /** Decodes a gossip message, after decompressing it if needed. The error is `truncated` only if more bytes can complete it. */
   #inflate(body: Uint8Array): Result<GossipTcpMessage, GossipStreamDecodeError> {
     if (body[0] !== memberlistMessageType.compress) return decodeGossipTcpMessage(body, this.#limits, this.#progress)
     const plain = decompressGossipMessage(body, this.#limits.bytes)

@@ -1,7 +1,7 @@
 import type { MsgpackReader } from "./msgpack.ts"
 import type { MsgpackWriter } from "./msgpack-writer.ts"
 
-/** How one field's value is read and written. */
+/** The codec that reads and writes one field of a msgpack struct. */
 interface Field<T> {
   readonly zero: T
   read(reader: MsgpackReader, name: string): T
@@ -13,7 +13,10 @@ interface Field<T> {
 export const uint8FieldCodec: Field<number> = createUnsignedField(0xff)
 export const uint16FieldCodec: Field<number> = createUnsignedField(0xffff)
 export const uint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
-/** The codec of a count field. Go declares it signed, but negative values are rejected, because they crash memberlist 0.5.1. */
+/**
+ * The codec of a msgpack field that holds a number of items. The field is signed in Go, but this codec rejects negative values,
+ * because they crash memberlist 0.5.1.
+ */
 export const countFieldCodec: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
@@ -48,15 +51,15 @@ function createUnsignedField(max: number): Field<number> {
 }
 
 /**
- * The fields of a struct, by their names on the wire. They must be in Go's declaration order, because a struct that is encoded
- * as an array uses that order.
+ * The fields of a msgpack struct, by their names on the wire. List them in the order of memberlist's Go struct, because a struct
+ * can also arrive as an array of values in that order.
  */
 type Fields = Readonly<
   Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesFieldCodec>
 >
 type Value<F> = F extends Field<infer T> ? T : never
 
-/** The decoded struct. A wire name such as `SeqNo` becomes `seqNo`. */
+/** The type of a decoded msgpack struct. Field names start in lower case, so `SeqNo` on the wire becomes `seqNo`. */
 export type DecodedMsgpackStruct<F> = { readonly [K in keyof F & string as Uncapitalize<K>]: Value<F[K]> }
 
 export interface MsgpackStructCodec<T> {

@@ -15,7 +15,10 @@ export type GossipEnvelopeError =
   | { readonly kind: "inflates-to-nothing" }
   | { readonly kind: "bad-label-header" }
 
-/** Encodes a compound message: count, lengths, then the messages. A single message is returned unchanged. */
+/**
+ * Bundles gossip messages into one compound message: the number of messages, their lengths, then the messages. A single message
+ * is returned unchanged.
+ */
 export function encodeCompoundMessage(messages: readonly Uint8Array[]): Uint8Array {
   const [only] = messages
   if (only && messages.length === 1) return only
@@ -27,7 +30,7 @@ export function encodeCompoundMessage(messages: readonly Uint8Array[]): Uint8Arr
   return writer.finish()
 }
 
-/** The complete parts of a compound message, and the number of truncated ones. */
+/** A decoded bundle of gossip messages: the complete messages, and the number of messages that were cut off. */
 export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
@@ -77,7 +80,7 @@ export function prependChecksum(message: Uint8Array): Uint8Array {
   return writer.finish()
 }
 
-/** Verifies and strips the checksum. Returns a message without one unchanged. */
+/** Verifies the CRC-32 of a gossip message and removes it. A message without a checksum is returned unchanged. */
 export function verifyAndStripChecksum(bytes: Uint8Array): Result<Uint8Array, GossipEnvelopeError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
@@ -86,13 +89,19 @@ export function verifyAndStripChecksum(bytes: Uint8Array): Result<Uint8Array, Go
   return actual === expected ? ok(message) : err({ kind: "bad-checksum", expected, actual })
 }
 
-/** Encodes the label header, which is empty for an empty label. A label has at most 255 bytes. */
+/**
+ * Encodes the header that carries the gossip label (memberlist's cluster name) of at most 255 bytes. An empty label has no
+ * header.
+ */
 export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
   if (label.length === 0) return label
   return Buffer.concat([Uint8Array.of(memberlistMessageType.label, label.length), label])
 }
 
-/** Returns the length of the label header: 0 if there is none, undefined if it is incomplete. */
+/**
+ * Returns the length of the header that carries the gossip label (memberlist's cluster name). Returns 0 if there is no such
+ * header, and undefined if more bytes are needed.
+ */
 export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipEnvelopeError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]

@@ -6,7 +6,7 @@ export const ndpMessageTypes = {
 } as const
 export const ndpOptionTypes = { sourceLinkLayerAddress: 1, targetLinkLayerAddress: 2, nonce: 14 } as const
 
-/** IPv6 next header, https://www.iana.org/assignments/protocol-numbers */
+/** The IPv6 Next Header value of ICMPv6 (https://www.iana.org/assignments/protocol-numbers). */
 export const nextHeaderIcmpv6 = 58
 /** The length of the fixed IPv6 header (RFC 8200 §3). */
 export const headerLengthIpv6 = 40

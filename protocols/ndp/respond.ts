@@ -9,7 +9,7 @@ import { decodeSolicitation, type NeighborSolicitation, type NdpDecodeError } fr
 export type NdpDropReason =
   | { readonly reason: "malformed"; readonly error: NdpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
-  /** The source is this interface's MAC. */
+  /** The frame's source is this interface's own MAC, so the frame was looped back or spoofed. */
   | { readonly reason: "own-frame" }
   | { readonly reason: "ethernet-destination"; readonly destination: Uint8Array }
   /** A multicast solicitation with a source address must have the Source Link-Layer Address option (RFC 4861 §4.3). */
@@ -36,7 +36,11 @@ export type NdpReplyDecision =
  * §7.2.3, §7.2.4). Duplicate address detection is answered too. The source is the Service address, so that Neighbor
  * Unreachability Detection always sees the same peer. Never throws.
  */
-export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: AnnouncedAddressLookup): NdpReplyDecision {
+export function respondToNdp(
+  request: Uint8Array,
+  mac: Uint8Array,
+  announcedAddresses: AnnouncedAddressLookup,
+): NdpReplyDecision {
   const frame = decodeEthernetFrame(request)
   if (!frame.ok) return { decision: "drop", reason: "malformed", error: frame.error }
   const { destination, source, etherType, payload } = frame.value
@@ -55,7 +59,7 @@ export function respondToNdp(request: Uint8Array, mac: Uint8Array, answers: Anno
   const senderMac = sourceLinkLayer ?? source
   if (isGroupMac(senderMac)) return { decision: "drop", reason: "group-sender", senderMac }
   if (areBytesEqual(senderMac, mac)) return { decision: "drop", reason: "own-frame" }
-  const dropReason = findArpNdpDropReason(answers, target)
+  const dropReason = findArpNdpDropReason(announcedAddresses, target)
   if (dropReason !== undefined) return { decision: "drop", reason: dropReason, target }
   return { decision: "reply", target, senderIp, senderMac, frame: buildReplyFrame(solicitation, senderMac, mac) }
 }

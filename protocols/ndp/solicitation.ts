@@ -74,7 +74,10 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
   return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }
 
-/** Returns true if a frame with a valid solicitation has a nonce (RFC 3971 §5.3.2) as its second option, where `buildSolicitationFrame` puts it. */
+/**
+ * Returns true if the second option of a Neighbor Solicitation is a Nonce option (RFC 3971 §5.3.2), as in the frames from
+ * `buildSolicitationFrame`. The frame must contain a valid solicitation.
+ */
 export const hasNdpNonceOption = (frame: Uint8Array): boolean =>
   frame[ethernetHeaderLength + headerLengthIpv6 + solicitationFixedLength + 8] === ndpOptionTypes.nonce
 

@@ -25,7 +25,7 @@ export const encodePcapngSectionHeader = (): Uint8Array =>
   encodeBlock(block.section, 16, (view) => {
     view.setUint32(0, 0x1a2b3c4d, true)
     view.setUint16(4, 1, true)
-    // The length of the section is not known.
+    // A Section Length of -1 means that the length is not specified.
     view.setBigInt64(8, -1n, true)
   })
 

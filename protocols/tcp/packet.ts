@@ -24,13 +24,13 @@ const hopLimit = 255
 const window = 64_240
 
 /** Encodes a TCP segment in an Ethernet frame. Both MACs are six bytes. */
-export function buildTcpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment): Uint8Array {
-  return buildIpFrame(to, from, segment, "tcp")
+export function buildTcpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array, segment: TcpSegment): Uint8Array {
+  return buildIpFrame(destinationMac, sourceMac, segment, "tcp")
 }
 
 /** Encodes a frame with a UDP datagram without data (RFC 768), between the addresses and ports of `flow`. */
-export function buildEmptyUdpFrame(to: Uint8Array, from: Uint8Array, flow: TcpSegment): Uint8Array {
-  return buildIpFrame(to, from, flow, "udp")
+export function buildEmptyUdpFrame(destinationMac: Uint8Array, sourceMac: Uint8Array, flow: TcpSegment): Uint8Array {
+  return buildIpFrame(destinationMac, sourceMac, flow, "udp")
 }
 
 function buildIpFrame(to: Uint8Array, from: Uint8Array, segment: TcpSegment, protocol: "tcp" | "udp"): Uint8Array {
