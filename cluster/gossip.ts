@@ -28,7 +28,7 @@ import { PeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
 import { ErrorCounter } from "./error-counter.ts"
 
-/** Messages from the actor's own sockets and timers. */
+/** The messages that the gossip actor receives from its own sockets and timers. */
 type Internal =
   | { readonly kind: "datagram"; readonly bytes: Uint8Array; readonly from: GossipEndpoint; readonly number: number }
   | { readonly kind: "machine"; readonly event: SwimEvent }

@@ -32,7 +32,7 @@ export interface GossipKeys {
   readonly keys: readonly Uint8Array[]
 }
 
-/** Pings a member directly and indirectly. The result does not affect membership. */
+/** Asks the gossip actor to check whether a member responds to direct and indirect pings. The member list is not changed. */
 export interface MemberCheckRequest {
   readonly kind: "verify"
   readonly name: string
@@ -41,11 +41,11 @@ export interface MemberCheckRequest {
   readonly timeoutMs: number
   readonly replyTo: ActorRef<MemberCheckResult>
 }
-/** The reply to a `MemberCheckRequest`. */
+/** Tells whether a gossip member responded to the pings that a `MemberCheckRequest` asked for. */
 export interface MemberCheckResult {
   readonly kind: "verified"
   readonly name: string
-  /** The outcome is `unknown` if the member has no known address, or if too many verifications are pending. */
+  /** Whether the member responded. It is `unknown` if the member's address is not known, or if too many checks are pending. */
   readonly outcome: "alive" | "silent" | "unknown"
 }
 

@@ -16,11 +16,14 @@ import { getAddressBits, parsePrefix, toEnclosingPrefix } from "../protocols/pre
 const types = { flags: 1, subnets: 3, claims: 4, downLinks: 5 } as const
 const flags = { drained: 1, isLivenessOff: 2 } as const
 const headBytes = 3
-/** The maximum size of the subnets in the node metadata, so that space remains for sticky address claims. */
+/**
+ * The maximum number of bytes for subnets in a node's gossip metadata. It leaves room for the addresses that the node claims
+ * under the `sticky` election policy.
+ */
 const maxSubnetBytes = 180
 /**
- * The maximum numbers of down interfaces and their subnets in the node metadata. Heartbeats detect the failure of any further
- * links.
+ * A node's gossip metadata lists at most this many down interfaces, and this many of their subnets. If more interfaces are
+ * down, other nodes detect that through heartbeats.
  */
 const maxDown = { interfaces: 16, subnets: 8 } as const
 const ipv6From = 64
@@ -161,7 +164,7 @@ export function encodeStickyAddressClaims(
   ])
 }
 
-/** Decodes the `claims` section. Returns undefined if the data is truncated. */
+/** Decodes the part of a node's gossip metadata that lists its `sticky` address claims. Returns undefined if it is truncated. */
 export function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
   const claims: StickyAddressClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -178,12 +181,13 @@ export function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAdd
 }
 
 /**
- * The metadata that a Troupe speaker publishes in memberlist's Meta field, which MetalLB leaves empty. The encoding is
- * `Tr` and the version, followed in version 1 by MACs, and in version 2 by a count, MACs and sections.
+ * The metadata that a Troupe speaker publishes in memberlist's Meta field, which MetalLB leaves empty. The encoding starts with
+ * the letters `Tr` and a version byte. Version 1 continues with the node's MAC addresses. Version 2 continues with the number
+ * of MAC addresses, the addresses themselves, and optional sections such as the node's subnets.
  */
 export interface NodeMeta {
   readonly version: number
-  /** The MACs of the interfaces that can announce, as `52:54:00:12:34:56`. */
+  /** The MAC addresses of the interfaces that can answer ARP or NDP, in the form `52:54:00:12:34:56`. */
   readonly macs: readonly string[]
   /** The subnets of the interfaces that can announce. Absent until they are known. */
   readonly subnets?: NodeMetaSubnets
@@ -199,7 +203,10 @@ export interface NodeMeta {
 
 /** The links of a node that are administratively down or have no carrier. */
 export interface DownLinks {
-  /** The name hashes (`hashInterfaceName`) of the down links that an L2Advertisement names. */
+  /**
+   * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
+   * (`hashInterfaceName`).
+   */
   readonly interfaces: readonly number[]
   /** The subnets that the node reaches only through links that are down. */
   readonly subnets: readonly NodeMetaSubnet[]
@@ -228,20 +235,20 @@ export interface StickyAddressClaim {
   readonly epoch: number
 }
 
-/** The first metadata version whose speakers support election policies. */
+/** The lowest version of the gossip node metadata which shows that a speaker supports election policies. */
 export const minNodeMetaVersionForPolicies = 2
-/** The first metadata version whose speakers support drains. */
+/** The lowest version of the gossip node metadata which shows that a speaker supports node drains. */
 export const minNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */
 export const nodeMetaVersion = 2
 const prefix = [0x54, 0x72] as const
 const headerBytes = 3
-/** memberlist's size limit for Meta. */
+/** The size limit of a node's gossip metadata (the Meta field), as in memberlist. */
 const maxBytes = 512
 /** The maximum number of MACs in the node metadata, by metadata version. Peers learn any further MACs from heartbeats. */
 const maxMacs = { 1: 84, 2: 16 } as const
 
-/** Encodes node metadata. Subnets and claims that do not fit are truncated. */
+/** Encodes a node's gossip metadata. Subnets and `sticky` address claims that exceed the size limit are left out. */
 export function encodeNodeMeta(meta: NodeMeta): Uint8Array {
   const { version } = meta
   const macs = meta.macs.slice(0, version === 1 ? maxMacs[1] : maxMacs[2]).flatMap((mac) => {
@@ -270,7 +277,7 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
 
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const hashInterfaceName = (name: string): number => hashText(name, 2)
-/** Returns a 24-bit hash of an address. If two hashes collide, all nodes apply a sticky claim to both addresses. */
+/** Returns a 24-bit hash of an IP address. If two addresses have the same hash, a `sticky` claim to one applies to both. */
 export const hashAddress = (ip: string): number => hashText(ip, 3)
 
 const hashText = (text: string, bytes: number): number =>

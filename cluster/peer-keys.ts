@@ -1,8 +1,8 @@
 import { maxGossipMembers } from "../protocols/memberlist/numbers.ts"
 
 /**
- * Tracks the encryption key of each peer address. MetalLB's versions derive different keys from one Secret, so this
- * node accepts all of them and replies with the key that the peer used.
+ * Tracks which gossip encryption key each peer uses. Different MetalLB versions derive different keys from the same Secret.
+ * This node accepts all of those keys, and replies to each peer with the peer's key.
  */
 export class PeerEncryptionKeys {
   #keys: readonly Uint8Array[]
@@ -32,8 +32,8 @@ export class PeerEncryptionKeys {
    */
   record(address: string, key: Uint8Array): void {
     if (!this.#keys.includes(key)) return
-    // The second key is the one that MetalLB v0.16 derives from the primary secret. Make it the default as soon as a peer
-    // uses it. A key from another secret never becomes the default, because some nodes may not have that secret yet.
+    // `#keys[1]` is the key that MetalLB v0.16 derives from the primary secret. It becomes the default as soon as a peer uses
+    // it. Keys from other secrets never become the default, because some nodes may not have those secrets yet.
     if (key === this.#keys[1]) this.#defaultKey = key
     if (this.#byAddress.get(address) === key) return
     if (this.#byAddress.size >= maxGossipMembers) this.#byAddress.clear()

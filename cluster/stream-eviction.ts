@@ -3,9 +3,12 @@
  * cannot lock members out.
  */
 export const inboundGossipStreamLimits = {
-  /** Maximum number of concurrent streams, as in memberlist. */
+  /** The maximum number of concurrent inbound gossip TCP connections, as in memberlist. */
   streams: 128,
-  /** Maximum number of streams per source address. A node needs one or two; the rest allows for NAT. */
+  /**
+   * The maximum number of gossip TCP connections from one address. A node needs one or two, but nodes behind NAT share an
+   * address.
+   */
   streamsPerAddress: 16,
   /** Maximum buffered bytes of incomplete requests and unread replies. The state of 5000 nodes takes 3 MiB. */
   bytes: 32 << 20,

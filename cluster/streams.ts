@@ -20,7 +20,7 @@ export interface GossipStreamOptions {
   readonly network: SocketApi
   readonly security: GossipDecryptionOptions
   readonly shouldCompress: boolean
-  /** The source address of streams that this node opens. */
+  /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
   readonly peerKeys: PeerEncryptionKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
@@ -38,7 +38,10 @@ export interface GossipStreamHandlers {
   reply(exchange: string, message: GossipTcpMessage): void
   noReply(exchange: string, reason: string): void
   onError(kind: string, detail: string): void
-  /** Asks the owner to call `expire(exchange)` after `afterMs`, unless `settled(exchange)` is called first. */
+  /**
+   * Starts the timeout of a gossip TCP connection. The handler must call `expire(exchange)` after `afterMs`, unless
+   * `settled(exchange)` is called first.
+   */
   deadline(exchange: string, afterMs: number): void
   settled(exchange: string): void
 }
@@ -47,7 +50,7 @@ interface Stream {
   /** Undefined until the connection is created. */
   connection: TcpConnection | undefined
   readonly isInbound: boolean
-  /** True if the stream's single incoming message was received, or is no longer expected. */
+  /** True if this node reads no more messages from the TCP connection. Each connection carries only one incoming message. */
   hasReceived: boolean
 }
 
@@ -67,7 +70,7 @@ const isSameTable = (a: GossipPushPullMessage, b: GossipPushPullMessage): boolea
 export class GossipStreams {
   readonly #options: GossipStreamOptions
   readonly #streams = new Map<string, Stream>()
-  /** The inbound streams, in arrival order. */
+  /** The gossip TCP connections that other nodes have opened, oldest first. */
   readonly #inbound = new Map<string, InboundStream>()
   #heldBytes = 0
   /** The last push/pull message (the full member list) that this node sent, with its cached encoding. */
@@ -226,7 +229,7 @@ export class GossipStreams {
     stream.connection?.destroy()
   }
 
-  /** Closes all streams permanently. */
+  /** Closes all gossip TCP connections permanently. */
   closeAll(): void {
     this.#isClosed = true
     for (const { connection } of this.#streams.values()) connection?.destroy()
@@ -242,8 +245,8 @@ export class GossipStreams {
   }
 
   /**
-   * Encodes a message, and caches the encoded member list. Encoding 5000 nodes takes 50 ms, which replayed requests could
-   * exploit.
+   * Encodes a gossip TCP message. The encoded member list is cached, because encoding 5000 nodes takes 50 ms. Without the
+   * cache, an attacker could exhaust the CPU by replaying requests.
    */
   #pack(message: GossipTcpMessage): Uint8Array {
     const { shouldCompress } = this.#options

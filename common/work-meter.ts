@@ -19,7 +19,7 @@ export type ReconcileOutcomeLabel = "success" | "error" | "requeue_after"
 
 /** The metrics of one work queue, as client-go and controller-runtime define them. */
 export interface WorkQueueCounts {
-  /** Number of keys in the queue. */
+  /** The number of items that wait in the work queue. */
   readonly depth: number
   readonly active: number
   readonly adds: number
@@ -28,7 +28,7 @@ export interface WorkQueueCounts {
   readonly workSeconds: Histogram
   /** The durations of reconciles, in the buckets of `controller_runtime_reconcile_time_seconds`. */
   readonly reconcileSeconds: Histogram
-  /** Total age of all running reconciles. */
+  /** The sum of the times for which the reconciles in progress have been running. */
   readonly unfinishedSeconds: number
   readonly longestRunningSeconds: number
 }
@@ -40,7 +40,7 @@ export interface WorkQueueMeter {
   /** Records the start of a reconcile. A key that was not queued counts as queued now. */
   begin(key: string): void
   end(key: string, result: ReconcileOutcomeLabel): void
-  /** Forgets a queued or running key. Omit `key` to forget all. */
+  /** Stops tracking the work item `key`, whether it is queued or being reconciled. Without `key`, stops tracking all items. */
   drop(key?: string): void
   read(): WorkQueueCounts
 }

@@ -46,7 +46,10 @@ export function decodeAddressProbeRequest(data: ConfigMapData): AddressProbeRequ
   return address && { id, address, nodes }
 }
 
-/** Returns the MAC for each address that recently answered a probe. Skips invalid entries. */
+/**
+ * Returns the addresses that a recent ARP or NDP probe found to be in use, each with the MAC that replied. Skips invalid
+ * entries.
+ */
 export function decodeAddressProbeConflicts(data: ConfigMapData): ReadonlyMap<Ip, string> {
   const conflicts = new Map<Ip, string>()
   for (const pair of (data["conflicts"] ?? "").split(" ")) {

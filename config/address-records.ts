@@ -5,20 +5,21 @@ import type { ServiceKey } from "./facts.ts"
 /** The ConfigMap that stores address records. Its keys are `retention` (a duration) and `assignments` (the records). */
 export const addressRetentionConfigMapName = "troupe-address-retention"
 
-/** Size limit of the formatted records. A ConfigMap holds at most 1 MiB. */
+/** The size limit for the text of all address retention records. A ConfigMap holds at most 1 MiB. */
 export const maxRetentionRecordsBytes = 900_000
 
-/** The addresses that a Service has, or had last. */
+/** A record of the addresses that are assigned to a Service, or were last assigned to it. */
 export interface AddressRetentionRecord {
   /**
-   * The Service's addresses, in order of preference. A family has more than one only shortly after a pool's deletion.
+   * The Service's addresses, in order of preference. There is normally at most one for each IP family. There can be more
+   * shortly after a pool is deleted.
    */
   readonly addresses: readonly Ip[]
   /** When the Service released the addresses, in Unix milliseconds. Absent while it holds them. */
   readonly releasedAtMs?: number
 }
 
-/** Address records by the Service's `namespace/name`. */
+/** The current or last addresses of each Service, by the Service's `namespace/name`. */
 export type AddressRetentionRecords = ReadonlyMap<ServiceKey, AddressRetentionRecord>
 
 /** Formats a record as one line: `default/web 192.0.2.1,2001:db8::1 2026-01-01T00:00:00.000Z`. */
@@ -28,7 +29,7 @@ export const formatAddressRetentionRecord = (
 ): string =>
   `${key} ${addresses.join(",")}${releasedAtMs === undefined ? "" : ` ${new Date(releasedAtMs).toISOString()}`}\n`
 
-/** Formats records, one per line, sorted by Service. */
+/** Formats address retention records as text, one per line, sorted by Service. */
 export const formatAddressRetentionRecords = (records: AddressRetentionRecords): string =>
   Array.from(records, ([key, record]) => formatAddressRetentionRecord(key, record))
     .sort()

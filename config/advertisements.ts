@@ -53,7 +53,7 @@ export function selectAdvertisementNodes(
   return new Set(nodes.filter(({ labels }) => isEmptyOrMatchesAny(selectors, labels)).map((node) => node.name))
 }
 
-/** Adds an error for each invalid Service selector, and returns all of them in canonical order. */
+/** Returns an advertisement's `serviceSelectors` in canonical order, and adds an error for each invalid selector. */
 export function checkServiceSelectors(
   name: string,
   spec: AdvertisementSelectors,
@@ -70,8 +70,8 @@ export function checkServiceSelectors(
 }
 
 /**
- * Returns the distinct pools selected by name, then by label. Without either list, returns all. Unknown names are
- * ignored.
+ * Returns the pools that an advertisement selects, without duplicates: first those selected by name, then those selected by
+ * label. An advertisement with no pool names and no pool selectors selects all pools. Unknown names are ignored.
  */
 export function selectAdvertisementPools(
   spec: AdvertisementSelectors,

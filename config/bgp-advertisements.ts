@@ -66,7 +66,7 @@ function readAdvertisement(
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
     { field: "aggregationLengthV6", value: aggregationLengthV6, bits: 128, family: "IPv6" },
   ]
-  // A route for many addresses cannot depend on the labels of one Service.
+  // An aggregated route covers the addresses of many Services, so aggregation cannot be combined with `serviceSelectors`.
   for (const { field, value, bits } of lengths)
     if ((spec.serviceSelectors ?? []).length > 0 && value !== bits)
       addError(field, `serviceSelectors and ${field} are mutually exclusive, both cannot be set in ${name}`)

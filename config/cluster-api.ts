@@ -122,8 +122,8 @@ export interface KubernetesServiceEvent {
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
   /**
-   * The Node on which a summary is recorded if there are too many Events. After the first 100 of a burst, the rest become one
-   * Event.
+   * The Node that receives a summary Event if too many Service Events occur at once. The summary replaces all but the first
+   * 100.
    */
   readonly summaryNode?: string
 }
@@ -159,13 +159,13 @@ export type ConfigurationCondition =
   /** The configuration was not applied. For `ConfigurationError`, `message` begins with `configuration error: `. */
   | { readonly status: "False"; readonly reason: "ConfigurationError" | "UnknownError"; readonly message: string }
 
-/** The announcements of a node, with one ServiceL2Status or ServiceBGPStatus per Service. */
+/** The desired ServiceL2Status or ServiceBGPStatus objects of one node. There is one object for each Service. */
 export interface DesiredServiceStatuses {
   readonly kind: "layer2" | "bgp"
   readonly nodeName: string
   /**
-   * For each Service, its layer 2 interfaces (an empty list means all) or its BGP peers (an empty list means it is not
-   * announced).
+   * How the node announces each Service. For layer 2, the value lists the interfaces, and an empty list means all interfaces.
+   * For BGP, the value lists the peers, and an empty list means that the Service is not announced.
    */
   readonly services: ReadonlyMap<ServiceKey, readonly string[]>
   /**
@@ -193,7 +193,7 @@ export interface DetectedServiceProblem {
   readonly uid: string
   readonly reason: ServiceProblemReason
   readonly message: string
-  /** Number of nodes that must report the same finding before the controller accepts it. Default 1. */
+  /** How many nodes must report this problem before the controller accepts it. The default is 1. */
   readonly nodes?: number
 }
 
@@ -218,7 +218,7 @@ export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
 export interface ReceivedServiceReport extends ServiceReport {
-  /** The report's `renewTime`, which changes with each report. */
+  /** The report's `renewTime`. It differs in every report, so it shows whether a report is new. */
   readonly renewed: string
 }
 
@@ -227,7 +227,7 @@ export interface SilentNodeReport {
   readonly nodeName: string
   /** Time since the last response, by unresponsive node. */
   readonly silentForMs: ReadonlyMap<string, number>
-  /** The nodes that responded in the same period. */
+  /** The nodes that did answer the speaker's probes during the same period. */
   readonly answered: readonly string[]
   /** The time of the measurement, in Unix milliseconds. If the report is written later, the delay is added to `silentForMs`. */
   readonly wallMs: number
@@ -235,7 +235,7 @@ export interface SilentNodeReport {
 
 /** A SilentNodeReport as the controller receives it. */
 export interface ReceivedSilentNodeReport extends Omit<SilentNodeReport, "wallMs"> {
-  /** The report's `renewTime`, which changes with each report. */
+  /** The report's `renewTime`. It differs in every report, so it shows whether a report is new. */
   readonly renewed: string
 }
 

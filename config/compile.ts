@@ -19,7 +19,9 @@ import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { ConfigurationSnapshot } from "./snapshot.ts"
 
 export interface CompileConfigurationOptions {
-  /** The node to compile for. Peers and BGPAdvertisements of other nodes are omitted and not validated. */
+  /**
+   * The node that the configuration is for. BGPPeers and BGPAdvertisements that do not select it are omitted and not validated.
+   */
   readonly nodeName?: string
   /** The installation's namespace, for error messages only. */
   readonly namespace?: string
@@ -84,7 +86,10 @@ export const selectResourcesForAllocation = (facts: ConfigurationFacts): Configu
   return { ...rest, l2Advertisements: [], bgpAdvertisements: [], peers: [] }
 }
 
-/** Returns true if the selectors match. An invalid selector matches every node, so that its error is reported. */
+/**
+ * Returns true if the node selectors match a node's labels. An invalid selector counts as a match, so that the resource is
+ * validated and the error is reported.
+ */
 const appliesToNode = (
   selectors: readonly LabelSelector[],
   labels: Readonly<Record<string, string>> | undefined,

@@ -2,7 +2,10 @@ import { apiGroup } from "../common/api-group.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
-/** Annotation of an L2Advertisement with a comma-separated list of policies. */
+/**
+ * The L2Advertisement annotation that changes how the announcing node is elected. Its value is a comma-separated list of
+ * policies.
+ */
 export const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const

@@ -13,7 +13,7 @@ type PeerFacts = ResourceFacts<BGPPeerSpec>
 /** A constraint on two peers that share an FRR instance. */
 interface PairRule {
   readonly field: keyof BGPPeerSpec
-  /** Returns the error message, or undefined if the peers are compatible. `p` sorts after `q`. */
+  /** Returns an error message if the two BGPPeers conflict, or undefined. In the sorted list of peers, `p` comes after `q`. */
   readonly validate: (p: BGPPeerSpec, q: BGPPeerSpec) => string | undefined
 }
 
@@ -103,7 +103,9 @@ export function toFrrPeer(spec: BGPPeerSpec, profiles: ReadonlyMap<string, BFDPr
   })
 }
 
-/** The BGPPeer fields that MetalLB omits from an FRRConfiguration. Setting them could make frr-k8s' merge fail. */
+/**
+ * The BGPPeer fields that MetalLB leaves out of an FRRConfiguration. With them, frr-k8s could fail to merge the configurations.
+ */
 const omittedByFrrK8s = ["sourceAddress", "localASN"] as const satisfies readonly (keyof BGPPeerSpec)[]
 
 /** Troupe's annotations that work with the FRR sidecar but not with frr-k8s, whose FRRConfiguration has no field for them. */

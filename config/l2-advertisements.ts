@@ -84,7 +84,9 @@ function readAdvertisement(
   })
 }
 
-/** Returns each node's score, which is the sum of the weights of all matching preferences. */
+/**
+ * Returns each node's preference score: the sum of the weights of the L2Advertisement's preferred node selectors that match it.
+ */
 function readScores(
   name: string,
   spec: L2AdvertisementSpec,

@@ -15,10 +15,7 @@ export const bgpModes = ["native", "frr", "frr-k8s", "metallb-native"] as const
 /** A BGP backend, or `any` for no restrictions. */
 export type BgpMode = (typeof bgpModes)[number] | "any"
 
-/**
- * Returns the errors for settings that a BGP backend does not support. The configuration is otherwise valid and sorted by
- * name.
- */
+/** A validation rule that returns an error for each setting that a BGP backend does not support. */
 type ModeRule = (facts: ConfigurationFacts) => Iterable<ValidationError>
 
 /** A BGPPeer field that a backend does not support. `description` is part of MetalLB's error message. */

@@ -42,7 +42,10 @@ export function readPeerTimers(
   return keepaliveSeconds < 1 ? { holdSeconds } : { holdSeconds, keepaliveSeconds }
 }
 
-/** Reads `connectTime`. It repeats the CRD's CEL rules, because facts may not come from an API server. */
+/**
+ * Parses and validates a BGPPeer's `connectTime`. It repeats the CRD's validation, because the BGPPeer may not have come from
+ * an API server.
+ */
 export function readPeerConnectTimeSeconds(
   { connectTime }: BGPPeerSpec,
   addError: ValidationErrorCallback,

@@ -14,7 +14,10 @@ import { findDuplicate, matchesAnySelector, findDuplicateSelector, validateSelec
 import type { Pool, PoolServiceAllocation } from "./snapshot.ts"
 import { apiGroup } from "../common/api-group.ts"
 
-/** A pool before advertisements are attached. `entries` has the CIDR blocks of each item of `addresses`. */
+/**
+ * A parsed IPAddressPool, not yet linked to its advertisements. `entries` holds the CIDR blocks of each item in
+ * `spec.addresses`.
+ */
 export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertisements"> {
   readonly labels: Readonly<Record<string, string>>
   readonly entries: readonly { readonly text: string; readonly blocks: readonly Prefix[] }[]

@@ -61,8 +61,8 @@ export interface BGPAdvertisement {
   readonly name: string
   readonly nodes: ReadonlySet<string>
   /**
-   * The only address family that this advertisement applies to. It is set for a Service with addresses from two pools,
-   * and is the family of the address from this advertisement's pool.
+   * Restricts this advertisement to one IP family. It is set if a Service has addresses from two pools. Each pool's
+   * advertisements then apply only to the address from that pool.
    */
   readonly family?: IpFamily
   readonly aggregationLength: number
@@ -97,7 +97,7 @@ export interface ValidatedBgpPeer {
 
 /** The BGPPeer settings that only the FRR backends need. */
 export interface FrrPeerSettings {
-  /** The ASN of `router bgp`. The peer sees `session.myASN`. */
+  /** The local ASN in FRR's `router bgp` statement. The ASN that is presented to the peer is `session.myASN`. */
   readonly myASN: number
   readonly multihop?: true
   /** The hold time and the keepalive interval. If they are absent, FRR's defaults apply. */
@@ -161,7 +161,7 @@ export interface PeerTcpAoSettings {
 export interface PeerRouteImportSettings {
   /** The prefix ranges that may be imported. Each is valid input for `parsePrefixRange`. */
   readonly prefixes: readonly string[]
-  /** Prefix limit across all families. */
+  /** The maximum number of prefixes to import from the peer, for IPv4 and IPv6 together. */
   readonly maximum: number
   /** The action at the prefix limit. `warn` drops further routes, and `shutdown` also closes the session. */
   readonly beyondMaximum: "warn" | "shutdown"

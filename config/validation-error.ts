@@ -19,8 +19,8 @@ export type ConfigurationKind =
   | "BFDProfile"
 
 /**
- * Records a validation error for one object. Validation continues. `more` marks the error as caused by a missing reference
- * (`transient`), or names a conflicting object.
+ * Records a validation error for one object, without stopping the validation. Pass `transient` as the last argument if a
+ * referenced object is missing. Pass `{ other }` to name an object that conflicts with this one.
  */
 export type ValidationErrorCallback = (
   field: string,

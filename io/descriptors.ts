@@ -15,15 +15,15 @@ export class FileDescriptorTable {
     this.#slots = new Int32Array(shared)
   }
 
-  /**
-   * Records an open file descriptor. Returns false if the descriptor table is full; the caller must then close the
-   * descriptor.
-   */
+  /** Records an open file descriptor for cleanup. Returns false if no slot is free; the caller must then close the descriptor. */
   keep(fd: number): boolean {
     return this.#replace(0, fd + 1)
   }
 
-  /** Closes a descriptor. The slot is cleared first, because the kernel may reuse the number immediately. */
+  /**
+   * Closes a file descriptor. It is removed from the descriptor table first, because the kernel may reuse the number
+   * immediately.
+   */
   close(fd: number): void {
     if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
   }
@@ -39,7 +39,7 @@ export class FileDescriptorTable {
   }
 }
 
-/** Allocates the shared table for one thread's descriptors. */
+/** Allocates the shared memory in which a worker thread records its open file descriptors. */
 export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
   return new SharedArrayBuffer(capacity * Int32Array.BYTES_PER_ELEMENT)
 }

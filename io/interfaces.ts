@@ -68,7 +68,10 @@ const maxSingleReads = 16
 /** The maximum age of the interface cache. It expires because the kernel sends no event for some changes. */
 const maxAgeMs = 60_000
 
-/** The interfaces of this network namespace. Reads only the links that changed; the others keep their identity. */
+/**
+ * A cache of the interfaces in this network namespace. Only changed interfaces are read again from the kernel. For an unchanged
+ * interface, the same object is returned.
+ */
 export class InterfaceCache {
   readonly #descriptors: FileDescriptorTable
   readonly #stale = new Set<number>()
@@ -79,7 +82,7 @@ export class InterfaceCache {
     this.#descriptors = descriptors
   }
 
-  /** Marks one link as changed, or all if `index` is undefined. */
+  /** Marks the cached interface with this index as outdated. If `index` is undefined, marks all interfaces. */
   invalidate(index: number | undefined): void {
     if (index === undefined || this.#stale.size >= maxSingleReads) this.#expiresMs = 0
     else this.#stale.add(index)

@@ -16,8 +16,8 @@ import { receiveFromSocket } from "./system-calls.ts"
 
 export interface LinkEventHandlers {
   /**
-   * Called after links or addresses have changed, at most once per loop iteration. It has no details, because events
-   * can be lost (ENOBUFS).
+   * Called after interfaces or their addresses have changed, at most once per iteration of the poll loop. It does not say what
+   * changed, because the kernel can drop netlink events (ENOBUFS).
    */
   changed(): void
   /**

@@ -20,9 +20,14 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<PollLoop, "descriptors">
-  /** The UDP socket that joined each group, by MAC address. Undefined if the group needs none. */
+  /**
+   * The descriptor of the UDP socket that joined each multicast group, by the group's MAC. Undefined if no UDP socket is
+   * needed.
+   */
   readonly #joined = new Map<string, number | undefined>()
-  /** UDP sockets, newest first. Each holds a few hundred groups, limited by net.core.optmem_max. */
+  /**
+   * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.
+   */
   #udpFds: readonly number[] = []
 
   constructor(packetFd: number, interfaceIndex: number, loop: Pick<PollLoop, "descriptors">) {

@@ -40,9 +40,12 @@ export interface KernelRoutingRule {
 const headerLength = 16
 /** The size of the structs rtmsg and fib_rule_hdr, in bytes. */
 const bodyLength = 12
-/** The size of rtnexthop. */
+/** The size of struct rtnexthop, which describes one next hop of a route, in bytes. */
 const hopLength = 8
-/** Table IDs from this value on do not fit into the one-byte field, and are sent only as an attribute. */
+/**
+ * A routing table ID of this value or higher does not fit into the netlink header's one-byte field. It is sent only as an
+ * attribute.
+ */
 const compatibleTable = 256
 
 /** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */
@@ -216,7 +219,7 @@ export function decodeRoute(body: DataView): DecodedKernelRoute | undefined {
   }
 }
 
-/** Returns the RTA_OIF of a route, or undefined if it has none. */
+/** Returns the index of a route's output interface (RTA_OIF), or undefined if the route has none. */
 export const readRouteOutputInterface = (body: DataView): number | undefined =>
   body.byteLength < bodyLength
     ? undefined

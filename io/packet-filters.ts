@@ -126,7 +126,7 @@ const interfaceIndexOffset = 0xfffff008
 
 /** The offset from which a BPF load gives the packet type (SKF_AD_OFF + SKF_AD_PKTTYPE). */
 const packetTypeOffset = 0xfffff004
-/** The packet type of a frame for another host (PACKET_OTHERHOST in packet(7)). */
+/** The packet type of a frame that is addressed to another host (PACKET_OTHERHOST in packet(7)). */
 const otherHost = 3
 
 /**

@@ -182,7 +182,7 @@ const etherTypeByFrames = {
   "connection-ipv6": etherType.ipv6,
 } as const
 
-/** Binds the socket with a sockaddr_ll, whose protocol is in network byte order. */
+/** Binds a packet socket to an interface and an EtherType. In struct sockaddr_ll, the EtherType is in network byte order. */
 function bindTo(fd: number, interfaceIndex: number, protocol: number): SyscallFailure | undefined {
   const address = Buffer.alloc(20)
   address.writeUInt16LE(addressFamily.packet, 0)

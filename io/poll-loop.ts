@@ -111,8 +111,8 @@ export class PollLoop {
   }
 
   /**
-   * Polls in a loop. Returns to Node's event loop only when messages or promises need it, because that costs more than
-   * handling a packet. An exception in a callback ends the thread.
+   * Polls the sockets repeatedly. Switching to Node's event loop costs more than handling a packet, so this happens only when
+   * messages or promises are waiting. An exception in a callback ends the thread.
    */
   readonly #run = (): void => {
     if (!this.#isRunning) return

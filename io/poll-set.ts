@@ -20,7 +20,7 @@ export class EpollSet {
     this.fd = fd
   }
 
-  /** Creates the set. Returns undefined if the kernel refuses or the descriptor table is full. */
+  /** Creates an epoll set. Returns undefined if the kernel refuses, or if no more file descriptors can be tracked. */
   static open(descriptors: FileDescriptorTable): EpollSet | undefined {
     const fd = epollCreate(socketType.closeOnExec)
     if (fd < 0) return undefined

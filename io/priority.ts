@@ -55,7 +55,7 @@ export class ThreadPriority {
     return syscallSuccess
   }
 
-  /** Returns to ordinary priority. */
+  /** Returns the thread from real-time to ordinary scheduling priority. */
   rest(): void {
     this.#cancelCheck?.()
     this.#cancelCheck = undefined

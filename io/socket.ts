@@ -3,7 +3,7 @@ import { errno } from "./linux.ts"
 import { toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import { closeDescriptor, socket } from "./system-calls.ts"
 
-/** Opens a socket and records it in the thread's table. Close it with `descriptors.close`. */
+/** Opens a socket and records its descriptor for cleanup after the thread ends. Close it with `descriptors.close`. */
 export function openSocket(
   descriptors: FileDescriptorTable,
   family: number,

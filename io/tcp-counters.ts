@@ -26,7 +26,10 @@ interface SecurityOptions {
   readonly minimumTtl: number | undefined
 }
 
-/** For each `TcpExt` counter, what happened to TCP segments if the counter increased during a connection attempt. */
+/**
+ * The explanation of a failed connection attempt for each of the kernel's `TcpExt` counters. It applies if the counter
+ * increased during the attempt.
+ */
 const meanings = {
   md5: [
     ["TCPMD5Failure", "arrived with a wrong signature: the passwords differ"],

@@ -197,7 +197,7 @@ function bindTo(fd: number, { address, port }: UdpEndpoint, bytes: Uint8Array): 
   return result < 0 ? toSyscallFailure(`binding to ${address} port ${port}`, result) : undefined
 }
 
-/** Offsets in `ReceiveBuffer`: socket address, iovec, control messages, msghdr, data. */
+/** The byte offsets of the parts of a `ReceiveBuffer`: socket address, iovec, control messages, msghdr and data. */
 const nameAt = 0
 const iovecAt = 32
 const controlAt = 48

@@ -3,8 +3,8 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2AddressRole } from "./messages.ts"
 
 /**
- * Where this node announces an address, as seen from one interface: `here`, `elsewhere` (on other interfaces only), or
- * undefined if nowhere.
+ * Where this node announces an address, relative to one interface. `here` means on that interface, and `elsewhere` means only
+ * on other interfaces. Undefined means that this node does not announce the address.
  */
 export type AnnouncementLocation = "here" | "elsewhere" | undefined
 
@@ -18,7 +18,10 @@ export function getAnnouncementLocation(name: string, address: Layer2AddressRole
   return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
 }
 
-/** Returns where this node announces an address, after failure detection has overridden the election result in `answer`. */
+/**
+ * Returns where this node really announces an address. `answer` is the election result. Failure detection can override that
+ * result, for example when this node takes the address over from a failed node.
+ */
 export function applyElectionOverrides(
   answer: AnnouncementLocation,
   ip: Ip,
@@ -30,7 +33,7 @@ export function applyElectionOverrides(
 
 const none: ReadonlySet<Ip> = new Set()
 
-/** Returns the addresses whose override of the election (taken over, yielded or being handed over) has changed. */
+/** Returns the addresses that differ between two sets of election exceptions (taken over, given up or being handed over). */
 export const diffElectionOverrides = (before: ElectionOverrides, after: ElectionOverrides): readonly Ip[] =>
   (["taken", "unannounced", "yielded", "handingOver"] as const).flatMap((kind) => [
     ...(before[kind] ?? none).symmetricDifference(after[kind] ?? none),

@@ -31,8 +31,8 @@ export function updateAnnouncementBursts(
 }
 
 /**
- * Schedules repeated gratuitous announcements again for addresses that are already announced. They get one announcement fewer
- * than new addresses, and have a lower priority.
+ * Starts a new series of gratuitous ARP or NDP announcements for addresses that this node already announces. The series is one
+ * announcement shorter than for a new address, and has a lower priority.
  */
 export function restartAnnouncementBursts(
   bursts: AnnouncementBursts,

@@ -132,8 +132,8 @@ export class ArpNdpFrameTotals {
   }
 
   /**
-   * Notes which of `ips` this node no longer serves. Deletes the frame counts of the oldest such addresses beyond
-   * `maxDeparted`.
+   * Records which of `ips` this node no longer serves. ARP and NDP counters are kept for at most `maxDeparted` such addresses,
+   * and the oldest counters are deleted.
    */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {
@@ -149,8 +149,8 @@ export class ArpNdpFrameTotals {
   }
 
   /**
-   * Returns the frame totals by address. With the scope `changes`, it returns only the totals that changed since the last
-   * such call, unless there are few addresses.
+   * Returns the ARP and NDP counters of each address. With the scope `changes`, unchanged counters are omitted to keep the
+   * report small. If there are only a few addresses, all counters are always returned.
    */
   report(scope: "all" | "changes"): Pick<Layer2Report, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts

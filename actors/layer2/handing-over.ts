@@ -2,7 +2,10 @@ import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { AddressHandOverReply } from "./messages.ts"
 
-/** The actors that wait for the end of a hand-over, and the interfaces that have not finished it. */
+/**
+ * A hand-over of this node's addresses to other nodes that is still in progress. It lists the interfaces that have not
+ * finished, and the actors to notify when they have.
+ */
 export interface PendingAddressHandOver {
   readonly waiters: readonly ActorRef<AddressHandOverReply>[]
   readonly waitingFor: ReadonlySet<string>

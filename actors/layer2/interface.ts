@@ -56,7 +56,7 @@ export interface InterfaceAnnouncementSettings {
   readonly repeatMs?: number
 }
 
-/** The desired state of an interface, besides the shared address table. */
+/** The desired state of one interface. The election results are not included, because all interfaces share them. */
 export interface InterfaceDesiredState {
   readonly kind: "desired"
   readonly link: NetworkInterface
@@ -65,8 +65,8 @@ export interface InterfaceDesiredState {
   /** The addresses whose election result has changed. An interface actor that has just started reads all results instead. */
   readonly changed: readonly Ip[]
   /**
-   * The configuration of the interface's failure detection, or undefined to disable it. `frozen` stops failure detection, but
-   * the interface keeps answering for the same addresses.
+   * The settings for detecting failed nodes on this interface. Undefined turns the detection off. `frozen` also turns it off,
+   * but the interface keeps answering ARP and NDP for its current addresses.
    */
   readonly watch: Layer2LivenessConfig | "frozen" | undefined
   /**
@@ -91,11 +91,14 @@ export interface InterfaceActorState {
   readonly frameCounter: ArpNdpFrameCounter
   readonly activity: LinkActivityTracker
   readonly desired: InterfaceDesiredState | undefined
-  /** Where this node announces each address according to the election, without the overrides of failure detection. */
+  /**
+   * The election result for each address: whether this node should announce it on this interface or on another one. Takeovers
+   * from failed nodes are not included.
+   */
   readonly answers: Map<Ip, AnnouncementLocation>
   /**
-   * Changed election results that take effect after the failure detection actor has processed them. Undefined if there are
-   * none.
+   * New election results that are not applied yet, because the failure detection actor must process them first. Undefined if
+   * there are none.
    */
   readonly waiting: Map<Ip, AnnouncementLocation> | undefined
   /** The addresses that the interface's failure detection actor tracks. */
@@ -108,7 +111,10 @@ export interface InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: AnnouncementBursts
-  /** The name of this interface, set while the parent actor waits for it to hand its addresses over to other nodes. */
+  /**
+   * Set while this interface hands its addresses over to other nodes. The value is the interface name for the reply to the
+   * parent actor.
+   */
   readonly handingOver?: string
 }
 type Self = Context<InterfaceActorMessage>
@@ -117,7 +123,7 @@ type Self = Context<InterfaceActorMessage>
 const flushMs = 2000
 const urgentFlushMs = 200
 const limitRetryMs = 100
-/** The time after which new election results take effect, even if the failure detection actor has not acknowledged them. */
+/** The longest wait for the failure detection actor to acknowledge new election results. After it, they are applied anyway. */
 const watchLateMs = 50
 
 /** Answers ARP and NDP on one interface, and announces new addresses. */
@@ -227,7 +233,7 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
     : next
 }
 
-/** Returns a string that changes whenever a setting changes that decides which addresses failure detection tracks. */
+/** Returns a comparison key for the settings that select which addresses failure detection tracks. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
@@ -279,8 +285,8 @@ function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefi
 }
 
 /**
- * Returns the election overrides that a new failure detection actor starts with. An address that this node still announces,
- * but is no longer elected for, counts as being handed over.
+ * Returns the initial state for a new failure detection actor: the addresses on which this node differs from the election
+ * result. If this node still announces an address that it has lost, the address is marked as being handed over.
  */
 function getInheritedOverrides(
   { overrides, announced }: InterfaceActorState,
@@ -345,7 +351,8 @@ function reconcile(
     const protocol = getProtocol(ip)
     const isAnswered = responders[protocol] !== undefined && effective.get(ip) === "here"
     if (protocol === "ndp") ndp?.setListening(ip, isAnswered)
-    // An address that is being handed over is answered for, but its new leader announces it.
+    // During a hand-over, this node still replies to requests for the address. Only the new owner sends gratuitous
+    // announcements.
     if (!isAnswered || overrides.handingOver?.has(ip) === true || overrides.unannounced?.has(ip) === true) {
       if (announced.delete(ip)) ended.add(ip)
     } else if (!announced.has(ip) || responders[protocol] !== state.responders[protocol]) {

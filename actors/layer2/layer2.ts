@@ -63,7 +63,9 @@ export interface Layer2Config {
   readonly maxPacketsPerSecond?: number
 }
 
-/** External commands, and messages from children, timers and link events. */
+/**
+ * All messages that the root actor of the layer 2 thread receives: commands, reports from child actors, timers and link events.
+ */
 export type Layer2ActorMessage =
   | Layer2Command
   | InterfaceActorReport
@@ -81,8 +83,8 @@ type Self = Context<Layer2ActorMessage>
  */
 const scanEveryMs = 10_000
 /**
- * The time that each interface adds to the interval between interface scans. The interval thus grows beyond `scanEveryMs` on
- * nodes with more than 40 interfaces, which keeps the idle CPU use constant.
+ * The interval between scans of the network interfaces is this time multiplied by the number of interfaces, but at least
+ * `scanEveryMs`. The idle CPU use thus stays constant on nodes with many interfaces.
  */
 const scanMsPerInterface = 250
 /** Minimum time between two scans. It merges the link events of many Pods that start together. */

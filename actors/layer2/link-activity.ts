@@ -6,15 +6,15 @@ const senderRange = { arp: [28, 32], ndp: [22, 38] } as const
 const sampleIntervalMs = 100
 
 /**
- * Tracks whether an interface still receives ARP or NDP packets. A node that cannot ask another speaker uses this to tell a
- * peer's failure from a failure of its own link.
+ * Tracks whether an interface still receives ARP or NDP packets. If a peer goes silent, these packets show that this node's own
+ * link still works. This evidence is needed when no other speaker can confirm the peer's failure.
  */
 export class LinkActivityTracker {
   /** When the last ARP or NDP packet arrived. */
   receivedMs = -Infinity
   /**
-   * The last two hosts that sent an ARP or NDP request. They are used to test the link. One of the two may be the failed
-   * node.
+   * The last two hosts that sent an ARP or NDP request. This node tests its own link by sending requests to them. Two are kept
+   * because one of them may be the failed node.
    */
   neighbours: readonly Ip[] = []
   #sampledMs = -Infinity

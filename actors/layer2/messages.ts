@@ -49,7 +49,7 @@ export interface Layer2AddressTableUpdate {
   readonly taken?: ReadonlySet<Ip>
 }
 
-/** The settings in the address table that apply to all addresses. */
+/** The layer 2 settings that apply to all announced addresses. */
 export interface Layer2TableSettings {
   readonly livenessConfig?: Layer2LivenessConfig
 }
@@ -71,17 +71,17 @@ export interface AddressHandOverReply {
 export interface Layer2AddressRole {
   /**
    * This node's role in the election for the address:
-   * - `own`: this node is the leader and answers.
-   * - `standby`: it takes over when all nodes of `ahead` have failed.
-   * - `handing-over`: it was the leader, is no standby, and answers until the new leader announces the address.
+   * - `own`: this node is elected and answers ARP or NDP.
+   * - `standby`: this node takes over if all higher-ranked nodes (`ahead`) fail.
+   * - `handing-over`: this node is no longer a candidate, but answers until the newly elected node announces the address.
    */
   readonly role: "own" | "standby" | "handing-over"
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
   /**
-   * The nodes that rank higher than this node if node drains and the `sticky` election policy are ignored. A node whose
-   * gossip state is out of date may still use this ranking.
+   * The nodes that would outrank this node if node drains and the `sticky` election policy were ignored. A node with outdated
+   * gossip data may still compute this ranking.
    */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
@@ -106,7 +106,9 @@ export interface Layer2LivenessConfig {
    */
   readonly conflictPolicy: "defend" | "cease"
   readonly members: readonly SegmentGossipMember[]
-  /** The interfaces on which this node monitors other speakers, even if it has no address there. */
+  /**
+   * The interfaces on which this node exchanges heartbeats with other speakers, even if it announces no Service address there.
+   */
   readonly watchesNodesOn?: "all" | readonly string[]
   /**
    * The gossip actor, which provides the keys that authenticate heartbeats. If gossip is disabled, it is absent, and neither
@@ -125,15 +127,15 @@ export interface Layer2Report {
   readonly interfaces: readonly string[]
   /** The master of each interface that is a port of a bridge, bond or VRF. */
   readonly masters?: ReadonlyMap<string, string>
-  /** The MACs of the interfaces that can answer now. */
+  /** The MAC addresses of the interfaces that can currently answer ARP or NDP. */
   readonly macs?: readonly string[]
-  /** The subnets of the interfaces that can answer now. */
+  /** The subnets of the interfaces that can currently answer ARP or NDP. */
   readonly subnets?: NodeMetaSubnets
   /** The interfaces that are down, and the subnets that only they reach. Absent if all are up. */
   readonly down?: { readonly interfaces: readonly string[]; readonly subnets: NodeMetaSubnets["list"] }
   /**
-   * True if the request, response and announcement totals list only the addresses that changed since the last report. A
-   * total of 0 removes the address.
+   * True if this report is incremental. Its ARP and NDP counters then omit the addresses that are unchanged since the last
+   * report. A counter of 0 tells the receiver to delete that address.
    */
   readonly isPartial?: true
   readonly requestsReceived: Readonly<Record<string, number>>
@@ -156,8 +158,8 @@ export interface Layer2LivenessReport {
   /** Addresses that this node still answers for until the newly elected node announces them. Absent if there are none. */
   readonly handingOver?: readonly string[]
   /**
-   * Addresses whose leader answers heartbeats but not ARP or NDP, each with the leader's name. Absent if there are
-   * none.
+   * Maps an address to its elected node, if that node answers heartbeats but does not answer ARP or NDP for the address. Absent
+   * if there are no such addresses.
    */
   readonly silentLeaders?: Readonly<Record<string, string>>
 }

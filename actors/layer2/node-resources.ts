@@ -18,7 +18,10 @@ const checkIntervalMs = 1000
  */
 const unsolicitedShare = 2 / 3
 
-/** The lowest packet limit that leaves room for the two frames of an ARP announcement. */
+/**
+ * The lowest allowed limit of ARP and NDP packets per second. A lower limit would block ARP announcements, which take two
+ * frames.
+ */
 export const minArpNdpRateLimit = 3
 
 /** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */

@@ -1,7 +1,7 @@
 import type { ElectionOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
-/** The empty set of overrides: no address is taken over or yielded, so the interface follows the election. */
+/** No exceptions to the election result: this node has neither taken over nor given up any address. */
 export const noElectionOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of failure detection counters. */

@@ -6,8 +6,8 @@ import { includesInterface } from "./answers.ts"
 import type { Layer2AddressRole, Layer2LivenessConfig } from "./messages.ts"
 
 /**
- * Converts an election result into the input for one interface's failure detection. Returns undefined if the address does not
- * need to be tracked on that interface.
+ * Returns this node's rank in the election for an address, in the form that failure detection needs. Returns undefined if
+ * failure detection on this interface can ignore the address.
  */
 export function toAddressElectionRank(
   { link, arp, ndp }: { readonly link: NetworkInterface; readonly arp: boolean; readonly ndp: boolean },

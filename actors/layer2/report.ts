@@ -21,7 +21,7 @@ export function listAnsweringMacs(answering: Layer2State["answering"]): readonly
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
-/** Returns the facts about interfaces on which elections depend, as part of a `Layer2Report`. */
+/** Returns the fields of a `Layer2Report` that describe this node's network interfaces. Elections depend on these fields. */
 export const summarizeLinks = (
   state: Layer2State,
 ): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
@@ -41,7 +41,10 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
   }
 }
 
-/** Stores the monitored nodes of one interface. Empty entries are removed, because Pod interfaces come and go. */
+/**
+ * Returns the map of monitored nodes, updated with the report from one interface. An interface that monitors no nodes is
+ * removed from the map, because Pod interfaces come and go.
+ */
 export function withMonitoredNodes(
   before: Layer2State["monitoredNodes"],
   { name, nodes }: InterfaceMonitoredNodesReport,
@@ -52,7 +55,7 @@ export function withMonitoredNodes(
   return next
 }
 
-/** Merges the monitored nodes of all interfaces. A node is silent only if it answers on none. */
+/** Combines the heartbeat results of all interfaces. A node counts as unresponsive only if it answers on no interface. */
 export function mergeMonitoredNodes(interfaces: Layer2State["monitoredNodes"]): MonitoredNodesReport {
   const responsive = new Set(interfaces.values().flatMap((nodes) => nodes.responsive))
   const silent = new Set(interfaces.values().flatMap((nodes) => nodes.silent)).difference(responsive)

@@ -21,7 +21,7 @@ import type { ArpNdpFrameCounter } from "./counts.ts"
 import type { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 
-/** The codecs and log fields of each protocol. */
+/** The frame handlers and log fields for ARP and for NDP. */
 const protocols = {
   arp: {
     label: "ARP",

@@ -41,7 +41,8 @@ export interface Layer2State {
   /** The names of the interfaces that run a failure detection actor. */
   readonly watching: Set<string>
   /**
-   * The MACs of the answering interfaces and of all ports of bonds and bridges. The interface actors share this set.
+   * This node's own MAC addresses: those of the interfaces that answer ARP or NDP, and those of all bond and bridge ports. All
+   * interface actors share this set.
    */
   readonly ownMacs: Set<string>
   readonly livenessConfig: Layer2LivenessConfig | undefined
@@ -51,7 +52,7 @@ export interface Layer2State {
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
   readonly answering: ReadonlyMap<string, AnsweringInterface>
-  /** The MACs of the answering interfaces, in the order of `listAnsweringMacs`. */
+  /** The MAC addresses of the interfaces that answer ARP or NDP. `listAnsweringMacs` defines the order. */
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: ArpNdpFrameTotals

@@ -38,8 +38,8 @@ export type LivenessActorReport = Layer2Event | LivenessCountsReport | Interface
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessActorOutput =
   /**
-   * The addresses for which this node deviates from the election. Sent after each change, and in reply to each `desired`
-   * message, whose `generation` it repeats.
+   * Reports the addresses that this node has taken over or given up despite the election result. It is sent after each change.
+   * It also acknowledges each `desired` message, by repeating that message's `generation`.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -48,7 +48,7 @@ export type LivenessActorOutput =
 export interface LivenessCountsReport {
   readonly kind: "liveness-counted"
   readonly name: string
-  /** The counts since the previous report. */
+  /** The failure detection counters since the previous report. */
   readonly counts: LivenessCounts
   readonly overrides: ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
@@ -57,7 +57,7 @@ export interface LivenessCountsReport {
   readonly dropped: ReadonlyMap<string, number>
 }
 
-/** The nodes that are monitored on one interface. It replaces the previous report. */
+/** Lists the nodes that this node monitors with heartbeats on one interface. Each report replaces the previous one. */
 export interface InterfaceMonitoredNodesReport {
   readonly kind: "interface-nodes"
   readonly name: string
@@ -77,7 +77,7 @@ export interface LivenessDesiredState {
   readonly desired: SegmentLivenessConfig
   /** The addresses to remove. If present, `desired.addresses` holds only the addresses that have changed. */
   readonly removed?: readonly Ip[]
-  /** The addresses that the interface answered for before this actor started. */
+  /** The addresses that this node had taken over or was handing over on the interface before this actor started. */
   readonly adopt: ElectionOverrides
 }
 
@@ -94,7 +94,10 @@ const countIntervalMs = 10_000
 /** The number of events that are logged at a time, so that a thousand log lines do not delay the announcements. */
 const eventBatchSize = 64
 
-/** Connects a `SegmentLivenessMonitor` to the sockets and the clock of one interface. Frames and timers bypass the mailbox. */
+/**
+ * Connects a `SegmentLivenessMonitor` to the sockets and the clock of one interface. Frames and timers are handled directly in
+ * callbacks, without the actor's message queue.
+ */
 class Watch implements SegmentLivenessEnvironment {
   readonly #config: LivenessActorConfig
   readonly #context: Context<LivenessActorMessage>
@@ -136,8 +139,10 @@ class Watch implements SegmentLivenessEnvironment {
   }
 
   /**
-   * Sends the pending output, the most urgent first: changes of the addresses that this node answers for, gratuitous
-   * announcements, and then log lines and Events.
+   * Sends the queued output in order of urgency:
+   * 1. changes to the set of addresses that this node answers for;
+   * 2. gratuitous ARP and NDP announcements;
+   * 3. log lines and Kubernetes Events.
    */
   flush(): void {
     this.#isFlushQueued = false

@@ -6,7 +6,9 @@ import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
-  /** The conflicting ARP or NDP packet to handle at `dueMs`. If it is undefined, the conflict ends at `dueMs`. */
+  /**
+   * The conflicting ARP or NDP packet that this node reacts to at `dueMs`. If no packet is waiting then, the conflict is over.
+   */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -16,8 +18,8 @@ interface Dispute {
 }
 
 /**
- * The delay before this node reacts when another speaker announces one of its addresses. The reason, such as a node drain,
- * may reach this node a moment later.
+ * How long this node waits before it reacts to another speaker that announces one of its addresses. The other speaker may have
+ * learned of a change, such as a node drain, slightly earlier than this node.
  */
 const graceMs = 150
 /** The minimum time between two announcements that defend an address against another speaker. At most `maxDefences` are sent. */
@@ -64,7 +66,8 @@ export class AddressConflictHandler {
     }
     if (this.#ownership.getState(ip) === undefined) return
     const name = this.#findMemberName(mac)
-    // Only a gratuitous announcement must come from a speaker. A reply can also come from a switch or from the node's kernel.
+    // An ordinary ARP or NDP reply does not prove that a speaker is running, because a switch or the node's kernel can send it.
+    // Only a gratuitous announcement proves that.
     if (name !== undefined && !gratuitous) return this.#onReply(ip, name)
     if (name !== undefined) this.#onAnnouncement(ip, name)
     if (gratuitous) this.#ownership.onSuccessor(ip, name, mac)
@@ -72,8 +75,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // Defend the address quickly against a speaker that answers no heartbeats, because it will not give the address up by
-    // itself. The 10 ms delay lets both frames of an ARP announcement count as one.
+    // A speaker that answers no heartbeats will not give the address up by itself, so defend the address quickly. Wait only 10
+    // ms, so that the two frames of one ARP announcement cause a single reaction.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -112,11 +115,12 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // The peer announces but sends no heartbeats, so they are probably filtered. If they still arrive, the peer cannot
-    // receive, and it remains failed.
+    // The peer announces the address, but no heartbeats arrive from it. The network probably filters them, so the peer is not
+    // really down. A peer whose heartbeats do arrive still counts as failed, because it cannot receive.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > peerPauseToleranceMs) {
       peer.isFiltered = true
-      // Keep probing the peer. It may instead be a speaker that has just restarted, and that may fail again.
+      // Keep sending TCP probes to the peer. Its heartbeats may be missing only because it has just restarted, and it may fail
+      // again.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -156,7 +160,8 @@ export class AddressConflictHandler {
     dispute.reportedMs = nowMs
     host.report({ kind: "contested", ip, by, mac, defended })
     if ((members.get(by)?.state ?? "dead") !== "dead") return
-    // A higher-ranked node may just have restarted, so report no split brain yet. It is reported later if it persists.
+    // Do not report a split brain yet if the other node ranks higher, because its speaker may just have restarted. The split
+    // brain is reported later if the conflict persists.
     if (this.#isAhead(by, ip) && !isOutranked) return
     counts.splits++
     host.report({ kind: "split-brain", ip, node: by, mac })

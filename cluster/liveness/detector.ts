@@ -27,7 +27,7 @@ export interface FailureDetectorListener {
   dependsOn(name: string): boolean
   /** Returns true if this node would take over at least one address if the peer failed. */
   isNextAfter(name: string): boolean
-  /** Returns the peers that this node still has to ask whether they answer for an address. */
+  /** Returns the peers that this node must still ask, in a heartbeat ping, whether they answer ARP or NDP for an address. */
   listQueriedPeers(): Iterable<string>
   buildPingPayload(name: string): Heartbeat["addresses"]
   buildAckPayload(ping: Heartbeat): Pick<Heartbeat, "addresses" | "sample">
@@ -43,11 +43,14 @@ export interface FailureDetectorListener {
 }
 
 export interface FailureDetectorOptions {
-  /** A random 32-bit ID that acks repeat, so that acks for pings from before a restart are ignored. */
+  /**
+   * A random 32-bit session ID. Each ping carries it and each ack echoes it, so acks for pings from before a restart can be
+   * ignored.
+   */
   readonly session: number
   /**
-   * The wall clock minus the monotonic clock. It aligns the pings of all nodes, so that each node wakes up only once per
-   * interval.
+   * The offset between the wall clock and the monotonic clock. All nodes use it to send their heartbeat pings at the same
+   * moment, so that each node wakes up only once per interval.
    */
   readonly clockOffsetMs: number
 }
@@ -77,8 +80,8 @@ export class FailureDetector {
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeer[] = []
   /**
-   * True if no peer was answering when this thread was paused. The next ack then still counts as the end of this node's
-   * isolation.
+   * True if no peer was answering heartbeats when this thread was paused. This node then treats the next ack as a sign that it
+   * has reconnected to the network.
    */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
@@ -113,8 +116,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns true if heartbeats reliably show whether the member is up. That is the case if they work on this segment, and the
-   * member either answers them or is completely silent.
+   * Returns true if heartbeats reliably show whether the member is up. This requires that at least one monitored peer answers.
+   * It is false if the member's heartbeats are filtered, or if the member sends heartbeats but does not answer any.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -128,8 +131,8 @@ export class FailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Forget a peer that is no longer alive in gossip and that this node does not ping, because its state would become
-      // stale. If the peer is alive, its next hello message adds it again.
+      // Forget a peer that gossip no longer lists as alive, unless this node pings it. Without pings, the stored state would
+      // become stale. If the peer is running after all, its next discovery broadcast adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -148,8 +151,8 @@ export class FailureDetector {
   }
 
   /**
-   * Pings a member, unless it was pinged very recently. Unknown members are skipped while this node has no peer on the
-   * segment. With `deferred`, the ping waits for spare capacity under the rate limit.
+   * Sends a heartbeat ping to a member, unless one was sent very recently. While this node has no peers on the segment, it
+   * pings only members that it already tracks. With `deferred`, the ping waits until the rate limit has spare capacity.
    */
   probe(name: string, when: "now" | "deferred" = "now"): void {
     const peer = this.#ring.length > 0 ? this.#getPeer(name) : this.peers.get(name)
@@ -206,7 +209,8 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // None of the monitored peers answers. Ping the sender, so that its ack can confirm their failure.
+    // None of the monitored peers answers. Ping the sender of this heartbeat: its ack would show that this node's own link
+    // works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -215,8 +219,8 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // Assume that the peer's kernel still forwards on this segment only if its speaker has crashed or the probe used this
-    // segment. A reply through another segment says nothing about this one.
+    // The TCP probe shows that the peer's kernel is running, but the reply may have come through another segment. Count the
+    // reply only if the probe used this segment, or if the peer's speaker process has crashed.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -234,7 +238,8 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Ping the monitoring peers that sent a hello. A peer that has just started discovers this node through the ping.
+    // Ping each peer that monitors this node and has sent a discovery broadcast (hello). A peer that has just started learns of
+    // this node from the ping.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
@@ -295,7 +300,7 @@ export class FailureDetector {
       if (other !== peer && isSuspected && this.#isRelevant(other)) suspects.push({ name: other.name })
     }
     const addresses = this.#listener.buildPingPayload(peer.name)
-    // One retry is a broadcast, in case the peer's MAC has changed.
+    // Broadcast one of the repeated pings, in case the peer's MAC address has changed.
     this.#send("ping", pings === minMissedPingsForFailure - 1 ? undefined : peer.mac, {
       to: peer.name,
       suspects,
@@ -316,7 +321,8 @@ export class FailureDetector {
     for (const { name } of ping.suspects) {
       const peer = this.#getPeer(name)
       if (peer === undefined) continue
-      // Ping the suspected peer only when asked twice. The first request may be caused by an ack that was merely late.
+      // Another node asks whether this node can reach the peer. Ping the peer only on the second such request, because a single
+      // late ack can cause the first.
       const isRepeated = nowMs - peer.queriedMs < 2 * heartbeatIntervalMs
       peer.queriedMs = nowMs
       if (peer.failure !== undefined) suspects.push({ name, cause: peer.failure.cause, isConfirmed: true })
@@ -371,7 +377,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Only the node that is next in line asks the alerting nodes for confirmation, so that they are not flooded with pings.
+    // Only the node that would take over the peer's addresses asks for confirmation of the failure. Otherwise the nodes that
+    // reported the failure would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -409,8 +416,8 @@ export class FailureDetector {
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
       this.#publishNodes()
     }
-    // If this node cannot probe the peer's gossip port, it adopts another node's finding, but only a confirmed one. A single
-    // node can be wrong because its probes were lost.
+    // If this node cannot probe the peer's gossip port, it relies on another node's report of the failure. That node must
+    // already have declared the peer down, because a mere suspicion can result from lost probes.
     const isConfirmed = suspicion.confirmation?.isConfirmed === true
     const canAdopt = isConfirmed && !peer.isPortOpen && suspicion.pings > 1 && evidence.silentMs >= evidence.timeoutMs
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
@@ -441,8 +448,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns a description of the evidence that the fault lies with the peer rather than this node. Returns undefined if there
-   * is none.
+   * Returns a description of the evidence that the peer has failed, and not this node's own link. Returns undefined if there is
+   * no such evidence.
    */
   #findConfirmation(
     peer: MonitoredPeer,

@@ -46,7 +46,10 @@ export class FailedPeerForwardingMonitor {
     peer.isFiltered = false
   }
 
-  /** Sends a TCP probe to each tracked peer, and returns the peers whose tracking has just ended. */
+  /**
+   * Sends a TCP probe to each failed peer that may still forward traffic. Returns the peers that are no longer probed from now
+   * on.
+   */
   tick(): readonly MonitoredPeer[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

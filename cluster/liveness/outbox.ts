@@ -19,8 +19,8 @@ export class HeartbeatOutbox {
   readonly #host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
-   * The state of the token bucket, as the time at which it had no tokens. It starts empty, so that restarts cannot exceed the
-   * rate.
+   * The time at which the token bucket was empty. The current number of tokens is computed from it. The bucket starts empty, so
+   * that repeated restarts cannot exceed the rate limit.
    */
   #emptyMs: number
 
@@ -29,7 +29,7 @@ export class HeartbeatOutbox {
     this.#emptyMs = host.nowMs()
   }
 
-  /** When `flush` has to run next, or Infinity. */
+  /** The time at which `flush` must send the next queued heartbeat. Infinity if nothing is queued. */
   get dueMs(): number {
     return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
   }
@@ -49,7 +49,8 @@ export class HeartbeatOutbox {
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]
-    // A newer message replaces a queued message with the same key. An older one, such as the ack of a replayed ping, is dropped.
+    // Queue only the newest heartbeat of each kind for a recipient. An older heartbeat, such as the ack of a replayed ping, is
+    // dropped.
     const key = `${message.kind} ${message.to || message.suspects[0]?.name} ${message.session}`
     const queued = queue.get(key)
     if (queued === undefined && queue.size >= maxQueued) this.#host.countDrop("heartbeat-queue-full")

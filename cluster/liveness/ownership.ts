@@ -19,7 +19,10 @@ import type { ElectionOverrides, SegmentLivenessContext, AddressElectionRank } f
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
   | Active
-  /** The node `holder` answers for the address. This node stays silent for as long as the holder's heartbeats confirm that. */
+  /**
+   * This node has given the address up to the node `holder`. It does not answer ARP or NDP for the address while the heartbeats
+   * of `holder` confirm that `holder` does.
+   */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -42,7 +45,7 @@ interface Active {
 interface HandOver {
   readonly state: "handing-over"
   readonly sinceMs: number
-  /** The recovered node that gets the address back, if this node had taken it over from a failed node. Otherwise undefined. */
+  /** The node that gets the address back after recovering from a failure. Undefined if the hand-over has another reason. */
   readonly returnsTo: string | undefined
   endMs: number
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
@@ -53,7 +56,7 @@ interface HandOver {
  * lost.
  */
 const overlapMs = 50
-/** For this time after a burst of gratuitous announcements starts, more of them are still to come, so no new burst is needed. */
+/** How long a series of gratuitous announcements counts as still running. No new series is needed during this time. */
 const burstMs = 3000
 /** The delay before the second gratuitous announcement, when this node wins clients back from another node. */
 const repeatMs = 200
@@ -69,7 +72,7 @@ export class AddressOwnershipTracker {
   readonly table = new Map<Ip, AddressElectionRank>()
   /** For each peer, the addresses that the next pings ask about: does the peer answer ARP or NDP for them? */
   readonly queries = new Map<string, Set<Ip>>()
-  /** When the next hand-over ends or the next announcement is repeated. */
+  /** The time of the next scheduled action: ending an address hand-over, or repeating a gratuitous announcement. */
   dueMs = Infinity
   readonly #context: SegmentLivenessContext
   readonly #detector: FailureDetector
@@ -147,7 +150,8 @@ export class AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Skip the standby addresses if there are no peers, as on a Pod's interface, because no node there can fail.
+    // Without peers, as on a Pod's interface, there is no node to take over from. Then skip the addresses for which this node
+    // is only a standby.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -168,8 +172,8 @@ export class AddressOwnershipTracker {
       replaced ??= { ...failure, from: name }
       isForwarded &&= this.#detector.forwarding.has(this.#detector.peers.get(name))
     }
-    // Keep an address that was taken over: gossip can report the failure a moment before the election assigns the address to
-    // this node.
+    // Keep an address that this node has taken over from a failed node. Gossip can report the failure shortly before the
+    // election assigns the address to this node, and releasing it in between would interrupt traffic.
     const isKept = watched.role === "standby" && isTakenOver(entry) && this.#context.config.liveness
     if (replaced !== undefined)
       this.#acquire(watched, entry, isForwarded && !isAnnouncing(entry) ? "covering" : "taken", replaced)
@@ -177,8 +181,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Handles a peer that has appeared, failed or recovered. Decides again which addresses this node answers for, and asks the
-   * peer whether it also answers for them.
+   * Handles a peer that has appeared, failed or recovered. Re-evaluates which addresses this node answers ARP or NDP for, and
+   * asks the peer whether it answers for the same addresses.
    */
   onPeerChange({ name }: MonitoredPeer): void {
     if (this.dependsOn(name) || this.#dependencies.size === 0) this.evaluateAll()
@@ -191,7 +195,10 @@ export class AddressOwnershipTracker {
     if (this.#isReachable(name)) this.queries.set(name, (this.queries.get(name) ?? new Set<Ip>()).add(ip))
   }
 
-  /** Returns the addresses that the next ping asks the peer about. If they do not all fit into one ping, they take turns. */
+  /**
+   * Returns the addresses to include in the next ping, which asks the peer whether it answers ARP or NDP for them. Addresses
+   * that do not fit are sent in later pings.
+   */
   buildPingPayload(name: string): readonly HeartbeatAddressOwnership[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
@@ -298,8 +305,8 @@ export class AddressOwnershipTracker {
       if (nowMs < entry.endMs) this.dueMs = Math.min(this.dueMs, entry.endMs)
       else {
         this.#set(ip, undefined)
-        // No node took the address over, so gossip has probably not delivered this node's drain. Stop answering heartbeats,
-        // so that the other nodes declare this node down and take over.
+        // No node took the address over, probably because the other nodes have not learned that this node is drained. Stop
+        // answering heartbeats, so that they declare this node down and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
         if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
@@ -309,8 +316,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Announces an address that a peer has released. Its clients have moved to that peer, so there is no longer a reason to
-   * keep them on a failed node that still forwards traffic.
+   * Sends gratuitous announcements for an address that a peer has released. This node may have withheld them so that clients
+   * stay with a failed node that still forwards traffic. That is now pointless, because the clients have switched to the peer.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -324,8 +331,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Returns the failure that heartbeats have detected for a member that is alive in gossip. Returns undefined if the member
-   * may still answer for the address.
+   * Returns the failure of a member that gossip still lists as alive, but that heartbeats show to be down. Returns undefined if
+   * the member may still answer ARP or NDP for the address.
    */
   #getFailure(name: string, { ip, elsewhere }: AddressElectionRank): PeerFailure | undefined {
     const { peers } = this.#detector
@@ -363,8 +370,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Starts answering for the address. Yields it instead if a higher-ranked node is dead in gossip but still answers
-   * heartbeats.
+   * Starts answering ARP or NDP for the address. There is one exception: a higher-ranked node that gossip lists as dead may
+   * still answer heartbeats. This node then leaves the address to that node.
    */
   #succeed(
     { ip, role, ahead }: AddressElectionRank,
@@ -391,7 +398,10 @@ export class AddressOwnershipTracker {
     host.report({ kind: "taken-over", ip, from, cause, reasons })
   }
 
-  /** Releases an address without a gap. This node stops announcing it, but answers until the new owner does. */
+  /**
+   * Hands an address over without interrupting traffic. This node stops its gratuitous announcements, but replies to ARP or NDP
+   * requests until the new owner takes over.
+   */
   #release(ip: Ip, role: "standby" | "handing-over", entry: Entry | undefined, to: string | undefined): void {
     if (entry === undefined) return
     const mac = to === undefined ? undefined : this.#detector.peers.get(to)?.mac

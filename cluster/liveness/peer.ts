@@ -8,16 +8,16 @@ import { minHeartbeatAckTimeoutMs } from "./settings.ts"
 export interface PeerSuspicion {
   readonly sinceMs: number
   pings: number
-  /** The time of the next retry or evaluation of the evidence. */
+  /** When to ping the suspected peer again, or to re-evaluate whether it has failed. */
   dueMs: number
   port?: "accepts" | "refused"
   /** The cause of the failure according to this node's own evidence. Absent until that evidence is sufficient. */
   cause?: NodeFailureCause
   /** When this node last tested its own link with ARP or NDP requests. It does so if no other node confirms the failure. */
   linkTestMs?: number
-  /** Whether an earlier link test got no reply. */
+  /** True if this node has tested its own link with ARP or NDP requests and got no reply. */
   hasLinkTestFailed?: boolean
-  /** The nodes that have broadcast an alert about the peer. This node can ask them to confirm the failure. */
+  /** The nodes that have reported the peer as down in a broadcast. This node can ask them to confirm the failure. */
   monitors?: readonly MonitoredPeer[]
   /**
    * Another node's report that it cannot reach the peer either. `isConfirmed` is true if that node has already declared the

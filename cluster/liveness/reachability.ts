@@ -5,13 +5,13 @@ import type { SegmentLivenessContext } from "./state.ts"
 
 /** The results of checking, on one segment, whether other speakers answer ARP and NDP for their Service addresses. */
 export interface ArpNdpReachabilityResult {
-  /** Addresses whose owner answers heartbeats but not ARP or NDP, each with the owner's name. */
+  /** Maps an address to its owner's name, if the owner answers heartbeats but does not answer ARP or NDP for the address. */
   readonly addresses: ReadonlyMap<Ip, string>
   /** The checked nodes whose ARP or NDP replies arrive on this segment. */
   readonly responsive: ReadonlySet<string>
 }
 
-/** The number of unanswered requests after which an address is reported. They must span at least `reportAfterMs`. */
+/** An address is reported as unreachable after this many unanswered ARP or NDP requests over at least `reportAfterMs`. */
 const minMisses = 4
 const reportAfterMs = 20_000
 const maxUnanswered = 1024
@@ -75,8 +75,8 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Alternate between the address that the peer named and a retry of the oldest unanswered address. Skip the retries if the
-    // peer answers for no address at all.
+    // Check two addresses in turn: the one in the peer's heartbeat ack, and the oldest one that got no ARP or NDP reply. If the
+    // peer replies for no address at all, check only the first.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
@@ -95,7 +95,7 @@ export class ArpNdpReachabilityChecker {
     this.#subject.misses = 0
   }
 
-  /** Discards the results for a node that has failed or restarted. */
+  /** Discards the ARP and NDP check results of a node that has failed or restarted. */
   forget(name: string): void {
     if (this.#subject?.name === name) this.#subject = undefined
   }

@@ -49,7 +49,7 @@ export class SegmentLivenessMonitor {
     return Math.min(this.#detector.dueMs, this.#ownership.dueMs, this.#conflicts.dueMs)
   }
 
-  /** The addresses for which this node deviates from the election result. The returned sets are copies. */
+  /** A copy of the sets of addresses that this node has taken over or given up despite the election result. */
   get answering(): ElectionOverrides {
     return this.#ownership.answering
   }
@@ -93,8 +93,8 @@ export class SegmentLivenessMonitor {
       this.#detector.update(before)
       this.#conflicts.invalidate()
       ownership.evaluateAll()
-      // If heartbeats do not work for a member whose state has changed, it may have announced this node's addresses
-      // unnoticed. Announce them again, as MetalLB does.
+      // A member's gossip state has changed. Without reliable heartbeats from that member, this node cannot tell whether the
+      // member announced this node's addresses in the meantime. Announce them again, as MetalLB does.
       const changed = before.size === 0 ? [] : members.filter(({ name, state }) => state !== before.get(name)?.state)
       if (changed.some(({ name }) => !this.#detector.covers(name))) this.#reannounce()
     }
@@ -113,7 +113,7 @@ export class SegmentLivenessMonitor {
     this.#conflicts.onClaim(claim)
   }
 
-  /** Handles the result of `SegmentLivenessEnvironment.probePort`. A timeout is not reported. */
+  /** Handles the result of a TCP connection attempt to a peer's gossip port. It is not called if the attempt times out. */
   onPortProbe(name: string, result: "accepts" | "refused"): void {
     this.#detector.onPortProbe(name, result)
   }

@@ -5,7 +5,7 @@ export const heartbeatMonitorsPerNode = 3
  * second.
  */
 export const heartbeatIntervalMs = 125
-/** Rate and size of the token bucket for heartbeat frames. Their sum is the most that a node sends in any second. */
+/** The refill rate and the size of the token bucket for heartbeat frames. In any second, a node sends at most their sum. */
 export const heartbeatFramesPerSecond = 57
 export const heartbeatBurstFrames = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
@@ -13,8 +13,8 @@ export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
 export const minMissedPingsForFailure = 6
 /**
- * The extra time before a silent peer is declared down if its speaker may only be paused. It is meant to tolerate pauses of
- * 300 ms.
+ * The extra wait before an unresponsive peer is declared down, if its speaker process may only be paused. A pause of up to 300
+ * ms then causes no failover.
  */
 export const peerPauseToleranceMs = 310
 /** The additional wait before a silent node that has never been seen on the segment counts as failed. */
@@ -27,11 +27,12 @@ export const maxTimerLagMs = 100
  */
 export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
- * The longest time for which a standby node answers for a failed speaker without gratuitous announcements. Gossip normally
- * detects the failure sooner. If not, the speaker is probably running, and will react to an announcement.
+ * After a speaker fails, a standby node may answer ARP and NDP in its place without sending gratuitous announcements. This is
+ * the time limit for that state. Gossip normally confirms the failure sooner. Otherwise the speaker is probably still running,
+ * and will react to an announcement.
  */
 export const maxSilentTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
-/** DEFEND_INTERVAL of RFC 5227 §1.1. */
+/** The minimum time between two announcements that defend an address in a conflict (DEFEND_INTERVAL in RFC 5227 §1.1). */
 export const addressDefendIntervalMs = 10_000

@@ -15,8 +15,8 @@ export interface PeerSilenceEvidence {
   /** Ack timeout for this peer. */
   readonly timeoutMs: number
   /**
-   * The result of connecting to the peer's gossip port. It is `unknown` unless the port accepted a connection before
-   * the silence.
+   * The result of a TCP connection attempt to the peer's gossip port. It is always `unknown` if the port never accepted a
+   * connection while the peer was still answering.
    */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */

@@ -24,7 +24,7 @@ export interface SegmentLivenessConfig {
   readonly conflictPolicy: "defend" | "cease"
 }
 
-/** Another speaker, as gossip knows it. */
+/** Another speaker's entry in the gossip member list. */
 export interface SegmentGossipMember {
   readonly name: string
   /** The address of the member's gossip listener. */
@@ -36,21 +36,21 @@ export interface SegmentGossipMember {
   readonly state: "alive" | "dead" | "left"
 }
 
-/** This node's place in the election for one address. */
+/** This node's role and rank in the election of the node that announces one address. */
 export interface AddressElectionRank {
   readonly ip: Ip
   /**
-   * This node's role: `own` if it is elected, `standby` if it is a later candidate, and `handing-over` if it is no
-   * longer a candidate.
+   * This node's role for the address. `own` means that it is elected. `standby` means that it takes over if all higher-ranked
+   * nodes fail. `handing-over` means that it is no longer a candidate.
    */
   readonly role: "own" | "standby" | "handing-over"
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead: readonly string[]
-  /** The higher-ranked nodes whose L2Advertisements do not list the name of this interface. */
+  /** The higher-ranked nodes that would announce the address only on other interfaces, according to their L2Advertisements. */
   readonly elsewhere?: readonly string[]
   /**
-   * The nodes that rank higher than this node if node drains and the `sticky` election policy are ignored. A node whose
-   * gossip state is out of date may still use this ranking.
+   * The nodes that would outrank this node if node drains and the `sticky` election policy were ignored. A node with outdated
+   * gossip data may still compute this ranking.
    */
   readonly aheadWithStaleGossip?: readonly string[]
 }
@@ -70,7 +70,7 @@ export interface SegmentLivenessEnvironment {
   nowMs(): number
   /** Sends one frame with these messages to `mac`, or broadcasts it. */
   send(messages: readonly Heartbeat[], mac: string | undefined): void
-  /** Counts a message that was not sent. */
+  /** Counts a heartbeat that was dropped because the send queue was full. */
   countDrop(reason: "heartbeat-queue-full"): void
   /** Opens a TCP connection to the member's gossip port. The result goes to `SegmentLivenessMonitor.onPortProbe`. */
   probePort(member: SegmentGossipMember): void
@@ -94,7 +94,7 @@ export interface SegmentLivenessEnvironment {
   isOnLink(ip: Ip): boolean
   /** Returns true if the address lies in a subnet of this interface and of no other, so that packets to it use this segment. */
   isNeighbor(ip: Ip): boolean
-  /** Called when the set of addresses for which this node deviates from the election result has changed. */
+  /** Called when this node has taken over or given up an address despite the election result, or has ended such an exception. */
   onAnsweringChange(): void
   onNodesChange(nodes: MonitoredNodes): void
   report(event: LivenessEvent): void
@@ -106,13 +106,16 @@ export interface MonitoredNodes {
   readonly silent: readonly string[]
 }
 
-/** The addresses for which this node deviates from the election result. All sets are empty in normal operation. */
+/**
+ * The exceptions to the election result on this node, such as addresses that it has taken over from a failed node. All sets are
+ * empty in normal operation.
+ */
 export interface ElectionOverrides {
-  /** The addresses that this node answers for because all better candidates are down on this segment. */
+  /** The addresses that this node has taken over, because all higher-ranked nodes are down on this segment. */
   readonly taken: ReadonlySet<Ip>
   /**
-   * The addresses in `taken` that get no gratuitous announcements, because the failed node still forwards traffic. Absent if
-   * empty.
+   * The addresses that this node has taken over without sending gratuitous announcements. Existing clients thus stay with the
+   * failed node, whose kernel still forwards traffic. Absent if empty.
    */
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node does not answer for, although it is elected. */
@@ -127,7 +130,7 @@ export interface ElectionOverrides {
 /** The counters of failure detection, for the metrics. */
 export interface LivenessCounts {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
-  /** The number of addresses that this node gave up to a better candidate. */
+  /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
   /** How often another speaker has announced an address that this node holds. */
   readonly contests: number
@@ -173,7 +176,7 @@ export type LivenessEvent =
       readonly reasons: readonly string[]
     }
   | { readonly kind: "yielded"; readonly ip: Ip; readonly to: string; readonly mac: string }
-  /** Another member announces an address that this node leads. */
+  /** Another speaker announces an address that this node owns. */
   | {
       readonly kind: "contested"
       readonly ip: Ip
@@ -181,7 +184,7 @@ export type LivenessEvent =
       readonly mac: string
       readonly defended: boolean
     }
-  /** Gossip says that the member is dead, but the member answers for the address. */
+  /** A split brain: gossip lists the member as dead, but the member still answers ARP or NDP for the address. */
   | { readonly kind: "split-brain"; readonly ip: Ip; readonly node: string; readonly mac: string }
   | {
       readonly kind: "conflict"

@@ -10,9 +10,9 @@ export interface NodeProbeSchedule {
    * probes.
    */
   readonly answeredMs: ReadonlyMap<string, number>
-  /** Since when each node has been silent. A node is listed only after it has also missed the repeated and indirect probes. */
+  /** When each unresponsive node stopped answering. A node is listed only after repeated and indirect probes have also failed. */
   readonly silentSinceMs: ReadonlyMap<string, number>
-  /** When the last round ended that probed all nodes, up to `maxProbed`. */
+  /** The end time of the last full round of probes. A full round covers all nodes, but at most `maxProbed`. */
   readonly probedAllMs: number
   /** The nodes that answer layer 2 heartbeats. They are probed rarely. */
   readonly responsive: ReadonlySet<string>
@@ -36,7 +36,7 @@ export interface NodeProbeRoundResult {
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
 export interface SilentNodesResult {
-  /** Duration of the silence by node. Empty if all nodes answer. */
+  /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in the same round of probes. */
   readonly answered: readonly string[]
@@ -45,23 +45,20 @@ export interface SilentNodesResult {
 /** Timeout of one round of probes. */
 export const nodeProbeTimeoutMs = 250
 /**
- * The number of nodes that each speaker probes routinely. Each node thus has three monitors, and two can agree while
- * one restarts.
+ * The number of nodes that each speaker probes routinely. Each node is thus probed by three speakers. If one of them is
+ * restarting, the other two can still confirm a failure.
  */
 const watchedNodes = 3
 /** The maximum number of nodes in a round of probes. This sample is enough to recognise a partition. */
 const maxProbed = 32
-/**
- * The delay between routine rounds of probes is this time multiplied by the number of nodes, which allows four probes per
- * second.
- */
+/** The delay between routine rounds of probes, for each node in the round. It limits a speaker to four probes per second. */
 const perNodeMs = 250
 /** Probe interval for a node that answers heartbeats. */
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * After a node goes silent, it is probed every `pauseMs` for `forMs`. An etcd leader election can delay reports for that
- * long, and the controller accepts a delayed report only if a newer one confirms it.
+ * A node that has just stopped answering is probed every `pauseMs`, for a period of `forMs`. The period covers an etcd leader
+ * election, which delays reports to the controller. The controller trusts a delayed report only if a newer one confirms it.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
@@ -70,12 +67,12 @@ const longSilenceIntervalMs = 15_000
 /** The interval of full rounds of probes, which include nodes that have never answered. */
 const fullRoundIntervalMs = 60_000
 /**
- * If a round of probes ends more than this after its timeout, this process was probably paused, and missing answers are
- * ignored.
+ * The tolerated lateness of a probe round's timeout. If the timeout fires later, this process was probably paused, so missing
+ * answers are ignored.
  */
 const maxLatenessMs = 100
 
-/** The state before any node is known. */
+/** The initial probe schedule, before any other node is known. */
 export const initialNodeProbeSchedule: NodeProbeSchedule = {
   others: [],
   answeredMs: new Map(),
@@ -85,8 +82,8 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe. The time of the last answer is kept for all `existing` nodes, so that a node that recovers and
- * fails again before its next probe is still reported.
+ * Sets the nodes to probe. `existing` lists the nodes whose time of last answer is kept, even if they are not probed now. Such
+ * a node is then still reported if it recovers and fails again before its next probe.
  */
 export function withNodesToProbe(
   watch: NodeProbeSchedule,
@@ -100,7 +97,7 @@ export function withNodesToProbe(
   const probed = new Set(others)
   const filterTimes = (times: ReadonlyMap<string, number>, names: ReadonlySet<string>) =>
     new Map([...times].filter(([name]) => names.has(name)))
-  // Probe new nodes at once. A node's silence is evidence only after it has answered once.
+  // Probe new nodes at once, because a node can be reported as unresponsive only after it has answered at least once.
   const isNew = others.slice(0, maxProbed).some((name) => !watch.others.includes(name))
   const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.probedAllMs
   return {
@@ -165,8 +162,8 @@ export function applyNodeProbeResults(
   const probedAllMs = nodes.length >= Math.min(before.others.length, maxProbed) ? nowMs : before.probedAllMs
   const watch = { ...before, answeredMs, probedAllMs }
   if (!isThorough || isLate) {
-    // The result of a routine or late round is not reliable enough to report. If a node was newly silent, start a thorough
-    // round now.
+    // A routine or delayed round of probes is not reliable enough to report to the controller. If a node has just stopped
+    // answering, start a round with repeated and indirect probes now.
     const hasNewSilence = silent.some((node) => !before.silentSinceMs.has(node))
     return { watch, next: hasNewSilence ? planImmediateRound(watch) : planNodeProbeRound(watch, nowMs) }
   }

@@ -16,7 +16,10 @@ export function computeSuspicionTimeoutRange(settings: SwimSettings, nodes: numb
   return { minMs, maxMs: minMs * settings.suspicionMaxTimeoutMult }
 }
 
-/** Returns the confirmations needed to reach the minimum suspicion timeout, or 0 if the cluster is too small. */
+/**
+ * Returns how many members must confirm that a node is suspect for the suspicion timeout to shrink to its minimum. Returns 0 if
+ * the cluster is too small.
+ */
 export function computeSuspicionConfirmations(settings: SwimSettings, nodes: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodes - 2 < wanted ? 0 : wanted
@@ -41,7 +44,7 @@ export function computeRetransmitLimit(retransmitMult: number, nodes: number): n
   return retransmitMult * Math.ceil(Math.log10(nodes + 1))
 }
 
-/** Scales the push/pull interval for clusters of more than 32 nodes. */
+/** Returns the interval between full state exchanges (push/pull). It grows with the cluster size above 32 nodes. */
 export function computePushPullDelayMs(intervalMs: number, nodes: number): number {
   return nodes <= 32 ? intervalMs : intervalMs * (Math.ceil(Math.log2(nodes) - Math.log2(32)) + 1)
 }

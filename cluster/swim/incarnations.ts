@@ -16,15 +16,15 @@ const maxInitialIncarnation = 0x8000_0000
 const perSecond = 100
 const burst = 1000
 /**
- * This node accepts a lower incarnation number about itself than other members do, by this margin. They thus still accept the
- * higher number with which it refutes a suspicion.
+ * A safety margin for this node's own incarnation number. This node's limit for that number is lower than the limit of other
+ * members by this amount. Other members therefore still accept the increased number when this node refutes a suspicion.
  */
 const reserve = 500
 
 const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): number =>
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
-/** Returns how much further the node's incarnation number may rise, after it has risen to `incarnation`. */
+/** Deducts an increase of a node's incarnation number from the node's rate limit, and returns the updated limit. */
 export function chargeIncarnationRateLimit(
   known: SwimNode | undefined,
   incarnation: number,
@@ -37,8 +37,9 @@ export function chargeIncarnationRateLimit(
 }
 
 /**
- * Returns the highest incarnation number that is plausible for a node. `isVerified` is true if the number comes from a
- * trusted TCP connection that this node opened: to the node itself or, for this node's own number, to a configured peer.
+ * Returns the highest incarnation number that this node accepts for the node `name`. `isVerified` is true if the number arrived
+ * on a TCP connection that this node opened to a trusted source. The trusted source is the node `name` itself. For this node's
+ * own number, it is a configured peer.
  */
 export function computeMaxIncarnation(
   { name: self }: Pick<SwimState, "name">,

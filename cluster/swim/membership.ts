@@ -96,7 +96,7 @@ export function onSuspectMessage(context: SwimStepContext, message: MemberSuspec
   beginSuspicion(context, message)
 }
 
-/** Applies a dead message. One sent by the node itself means that it has left. */
+/** Applies a gossip message that declares a node dead. If a node declares itself dead, it has left the cluster gracefully. */
 export function onDeadMessage(context: SwimStepContext, message: MemberDeadMessage, isVerified = false): void {
   const { draft } = context
   const known = draft.nodes.get(message.node)
@@ -131,8 +131,8 @@ function isPlausible(
 }
 
 /**
- * Merges the state from a push/pull. A node reported dead is only suspected, so that it can refute. `remote` is set if
- * this node initiated the exchange.
+ * Merges the member list that another node sent in a push/pull (full state exchange). A node that is listed as dead is only
+ * marked as suspect, so that it can still prove to be alive. `remote` is set if this node started the exchange.
  */
 export function mergeRemoteMemberList(
   context: SwimStepContext,
@@ -199,7 +199,7 @@ function leaveTemporarily(context: SwimStepContext): void {
   const { draft } = context
   if (draft.leaving !== "no") return
   const { gossipToTheDeadMs, probeIntervalMs } = draft.settings
-  // Stay away for a full round of probes too, because members remove dead nodes only at the end of a round.
+  // Add the time for one full round of probes before rejoining, because members forget dead nodes only at the end of a round.
   const awayMs = gossipToTheDeadMs + (draft.nodes.size + 5) * probeIntervalMs
   rejectGossipMessage(
     context,
@@ -319,7 +319,8 @@ export function onSuspicionTimeout(context: SwimStepContext, name: string): void
   const node = draft.nodes.get(name)
   if (!suspicion || node?.state !== "suspect" || node.changedMs !== suspicion.changedMs) return
   if (nowMs - suspicion.dueMs > draft.settings.probeIntervalMs) {
-    // This process was paused, so a refutation may still be in the socket buffer.
+    // The timer fired late, so this process was paused. Extend the timeout, because an alive message from the suspected node
+    // may be waiting in the socket buffer.
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
     return setTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }

@@ -30,7 +30,7 @@ import {
   type SwimStepContext,
 } from "./step-context.ts"
 
-/** Starts the next probe. Ticks stay aligned to the interval, regardless of how long a probe takes. */
+/** Starts the next SWIM probe of a member. Probes are scheduled at a fixed interval, however long each one takes. */
 export function onProbeTick(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
@@ -124,8 +124,8 @@ export function onProbeDeadline(context: SwimStepContext): void {
   // The timer fired late, so this process was paused. Do not suspect the target.
   if (nowMs - deadlineMs > draft.settings.probeIntervalMs) return endProbe(context, 1)
   onSuspectMessage(context, { kind: "suspect", node: target, incarnation, from: draft.name })
-  // If the members that were asked to relay the ping sent no nack, this node's own network may be at fault. Worsen its health
-  // score.
+  // Members that relay a ping send a nack if the target does not answer. If those nacks are missing too, this node's own
+  // network may be at fault, so worsen this node's health score.
   endProbe(context, nacksExpected > 0 ? nacksExpected - nacksReceived : 1)
 }
 
@@ -139,7 +139,7 @@ function endProbe(context: SwimStepContext, scoreChange: number): void {
   probeNext(context)
 }
 
-/** Handles an ack. It is matched by sequence number only. */
+/** Handles the ack of a gossip ping. The ack is matched to its ping by sequence number only. */
 export function onAck(context: SwimStepContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
@@ -211,7 +211,7 @@ export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): vo
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   if (!relay.needsNack) return void draft.relays.delete(seqNo)
-  // The target has not replied yet. A later ack is still forwarded.
+  // Tell the requester that the target has not replied yet. If the target's ack arrives later, it is still forwarded.
   sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
   setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)

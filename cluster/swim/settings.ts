@@ -17,11 +17,11 @@ export interface SwimSettings {
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number
-  /** How long dead nodes still receive gossip. They are reaped afterwards. */
+  /** How long gossip is still sent to a dead node. Afterwards, the node is removed from the member list. */
   readonly gossipToTheDeadMs: number
   /** The multiplier for retransmissions. A broadcast is sent retransmitMult · ⌈log₁₀(N + 1)⌉ times for N nodes. */
   readonly retransmitMult: number
-  /** The interval of periodic push/pulls. 0 disables them. */
+  /** The interval between periodic full state exchanges (push/pull) with a random member. 0 disables them. */
   readonly pushPullIntervalMs: number
   readonly tcpTimeoutMs: number
   /** The target size of outgoing packets. */

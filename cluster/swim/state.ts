@@ -17,7 +17,7 @@ export interface GossipIpEndpoint extends GossipEndpoint {
   readonly address: Ip
 }
 
-/** The state machine's source of random numbers. */
+/** The source of random numbers for the SWIM gossip state machine. */
 export interface RandomSource {
   /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   u32(): number
@@ -42,13 +42,16 @@ export interface SwimSuspicion {
   readonly maxMs: number
   readonly dueMs: number
   /**
-   * The number of confirmations by other members at which the suspicion timeout reaches its minimum. With 0, the timeout
-   * starts at its minimum.
+   * How many other members must confirm the suspicion for its timeout to shrink to the minimum. With 0, the timeout starts at
+   * the minimum.
    */
   readonly k: number
   /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
-  /** The value of the node's `changedMs` when the suspicion began. If that value has changed since, the suspicion is obsolete. */
+  /**
+   * The time of the suspected node's last state change, recorded when the suspicion began. If the node's state has changed
+   * again since then, the suspicion is obsolete.
+   */
   readonly changedMs: number
 }
 
@@ -70,7 +73,7 @@ export interface RelayedIndirectPing {
   readonly deadlineMs: number
 }
 
-/** The purpose of an outbound stream. */
+/** Why this node opened a gossip TCP connection. */
 export type GossipStreamPurpose =
   | { readonly kind: "ping"; readonly seqNo: number }
   | { readonly kind: "sync"; readonly peer: GossipEndpoint }
@@ -103,10 +106,13 @@ export interface SwimState extends SwimConfig {
   readonly seqNo: number
   /** This node's health score, as in memberlist's Lifeguard extension. 0 is healthy, and higher is worse. */
   readonly score: number
-  /** The progress of a leave. It is `away` while the node has left temporarily to reset its incarnation. */
+  /**
+   * This node's progress in leaving the gossip cluster. `away` means that it has left temporarily to reset its incarnation
+   * number.
+   */
   readonly leaving: "no" | "in-progress" | "done" | "away"
   readonly suspicions: ReadonlyMap<string, SwimSuspicion>
-  /** When the last message was received. */
+  /** When this node last received a gossip message. */
   readonly lastReceivedMs: number
   readonly queue: readonly GossipBroadcast[]
   readonly queued: number
@@ -119,7 +125,10 @@ export interface SwimState extends SwimConfig {
   /** True if a probe became due while the previous one was running. The next one then starts at once. */
   readonly isProbeDue: boolean
   readonly relays: ReadonlyMap<number, RelayedIndirectPing>
-  /** The IDs of pending `verify` requests, which check whether a node responds, by the sequence number of their ping. */
+  /**
+   * The pending checks of whether a member responds. Maps the sequence number of each check's ping to the ID of its `verify`
+   * request.
+   */
   readonly verifications: ReadonlyMap<number, string>
   readonly exchanges: ReadonlyMap<string, GossipStreamPurpose>
   /** The earliest time at which this node may start another state exchange with a node that was considered dead. */
@@ -133,7 +142,7 @@ export interface SwimState extends SwimConfig {
 export type SwimEvent =
   | { readonly kind: "start" }
   | { readonly kind: "packet"; readonly messages: readonly GossipUdpMessage[]; readonly from: GossipEndpoint }
-  /** A request on an inbound stream. */
+  /** Another node has sent a request on a gossip TCP connection. */
   | { readonly kind: "request"; readonly exchange: string; readonly message: GossipTcpMessage }
   /** The reply on a TCP connection that this node opened with an `open` effect. */
   | { readonly kind: "reply"; readonly exchange: string; readonly message: GossipTcpMessage }
@@ -155,7 +164,7 @@ export type SwimEvent =
     }
   | { readonly kind: "leave" }
 
-/** Why a message was refused. */
+/** The reason why this node rejected a gossip message. */
 export type GossipRejectionReason =
   | "bad-versions"
   | "bad-address"
@@ -210,8 +219,8 @@ export type SwimEffect =
 export const swimLimits = {
   nodes: maxGossipMembers,
   /**
-   * The member list holds at most twice the number of configured peers plus this many nodes. Without encryption, anyone can
-   * add nodes.
+   * The allowance for unexpected members. The member list is limited to twice the number of configured peers, plus this number.
+   * The limit is needed because anyone can add members if gossip is not encrypted.
    */
   unknownMembers: 1024,
   relays: 1024,
@@ -251,7 +260,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
   }
 }
 
-/** Returns the members sorted by name. */
+/** Returns the gossip members, sorted by name. */
 export function listMembers({ nodes }: SwimState): GossipMember[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>

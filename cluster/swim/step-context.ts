@@ -83,7 +83,7 @@ export function rejectGossipMessage(context: SwimStepContext, reason: GossipReje
   context.effects.push({ kind: "refused", reason, detail })
 }
 
-/** Opens a stream. The result arrives as a `reply` or `no-reply` event. */
+/** Opens a gossip TCP connection and sends `message`. The result arrives as a `reply` or `no-reply` event. */
 export function openGossipStream(
   context: SwimStepContext,
   purpose: GossipStreamPurpose,
@@ -146,7 +146,10 @@ export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as cons
 export const listPushPullNodes = (context: SwimStepContext): PushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/** Caches the push/pull entry of each node, so that an unchanged member list can be recognized by object identity. */
+/**
+ * Caches each node's entry in the member list that is sent to other nodes. An unchanged list then consists of the same objects,
+ * and is cheap to detect.
+ */
 const entries = new WeakMap<SwimNode, PushPullMemberEntry>()
 function toPushPullNode(node: SwimNode): PushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -105,11 +105,11 @@ export function step(
   return [context.draft, context.effects]
 }
 
-/** Starts a push/pull with nodes that were considered dead and that gossip now shows to be alive. */
+/** Exchanges member lists (push/pull) with each node that was considered dead and is now alive again. */
 function syncWithReturnedNodes(before: SwimState, context: SwimStepContext): void {
   for (const effect of context.effects) {
-    // Fetch the state directly from the node, because an implausibly high incarnation number is accepted only from the node
-    // itself.
+    // The node's incarnation number was rejected as implausibly high. Ask that node directly, because such a number is trusted
+    // only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
       requestCatchUpPushPull(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
@@ -211,7 +211,7 @@ function gossip(context: SwimStepContext): void {
   }
 }
 
-/** Starts a graceful leave. From now on, this node no longer refutes dead messages. */
+/** Starts leaving the gossip cluster gracefully. From now on, this node does not contradict messages that declare it dead. */
 function leave(context: SwimStepContext): void {
   const { draft } = context
   context.effects.push({ kind: "cancel-timer", timer: "return" })

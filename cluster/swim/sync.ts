@@ -24,7 +24,7 @@ import {
   type SwimStepContext,
 } from "./step-context.ts"
 
-/** Starts the periodic push/pull with a random member. */
+/** Starts the periodic exchange of member lists (push/pull) with a random member. */
 export function onPushPullTick(context: SwimStepContext): void {
   const { draft, random } = context
   setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
@@ -39,7 +39,7 @@ export function startPushPullWith(context: SwimStepContext, name: string): void 
   if (node && isAliveOrSuspect(node) && name !== context.draft.name) exchangeTables(context, node)
 }
 
-/** The approximate number of members that start a push/pull with a returning node, regardless of the cluster's size. */
+/** When a dead node comes back, about this many members exchange member lists with it, whatever the size of the cluster. */
 const catchUpMembers = 8
 const catchUpEveryMs = 1000
 
@@ -70,10 +70,10 @@ const buildPushPull = (context: SwimStepContext, join: boolean): GossipPushPullM
   userState: new Uint8Array(),
 })
 
-/** Handles a request on an inbound stream. */
+/** Handles a request that another node sent on a gossip TCP connection. */
 export function onGossipStreamRequest(context: SwimStepContext, exchange: string, message: GossipTcpMessage): void {
   if (message.kind === "push-pull") {
-    // Reply with this node's state from before the merge.
+    // Reply with this node's member list first, before merging the sender's list into it.
     context.effects.push({ kind: "answer", exchange, message: buildPushPull(context, message.join) })
     const error = mergeTable(context, message.nodes)
     if (error) rejectGossipMessage(context, "incompatible-versions", error)
@@ -90,7 +90,7 @@ export function onGossipStreamRequest(context: SwimStepContext, exchange: string
   }
 }
 
-/** Handles the reply on an outbound stream, or its absence. */
+/** Handles the outcome of a gossip TCP request that this node sent: either the reply, or the reason why none arrived. */
 export function onGossipStreamReply(
   context: SwimStepContext,
   exchange: string,

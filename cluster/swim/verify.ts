@@ -13,8 +13,8 @@ import {
 type Target = Pick<SwimNode, "addr" | "port">
 
 /**
- * A short grace period at the end of the timeout of a `verify` request. Timers run before sockets are read, so a busy thread
- * needs this time to read an ack that has already arrived.
+ * The grace period at the end of a check of whether a member responds. Node.js runs timers before it reads sockets, so a busy
+ * thread needs this time to read an ack that has already arrived.
  */
 const readMs = 5
 
@@ -52,7 +52,10 @@ export function startMemberCheck(
   setTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
-/** Reports a node as alive if the ack belongs to a pending `verify` request. Returns false if it does not. */
+/**
+ * Reports a member as alive if the ack answers a pending check of that member (a `verify` request). Returns false for other
+ * acks.
+ */
 export function onMemberCheckAck(context: SwimStepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
@@ -61,7 +64,7 @@ export function onMemberCheckAck(context: SwimStepContext, seqNo: number): boole
   return true
 }
 
-/** Starts the final grace period (`readMs`) of a `verify` request, because the ack may still be in the socket buffer. */
+/** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
 export function startMemberCheckGracePeriod(context: SwimStepContext, seqNo: number): void {
   if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
 }

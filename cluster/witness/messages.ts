@@ -19,9 +19,9 @@ export interface SplitBrainWitnessStore {
 /** The node on whose behalf addresses are claimed. */
 export interface AddressClaimingNode {
   readonly node: string
-  /** The MACs with which the node announces. */
+  /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]
-  /** A claim ends if it is not renewed within this time. */
+  /** An address claim expires if it is not renewed within this time. */
   readonly ttlMs: number
 }
 
@@ -29,8 +29,8 @@ export interface AddressClaimingNode {
 export interface SplitBrainWitnessRequest {
   readonly ip: string
   /**
-   * The operation on the address. With `claim`, this node announces the address, and `epoch` is that of its previous
-   * claim. With `watch`, it only reads the claims of others.
+   * The operation on the address. `claim` records that this node announces the address; `epoch` is the generation number of
+   * this node's previous claim. `watch` only reads the claims of other nodes.
    */
   readonly operation:
     | { readonly kind: "claim"; readonly epoch?: number }
@@ -70,17 +70,22 @@ export type SplitBrainWitnessCommand =
   /** Subscribes to reports. Replaces the previous subscriber. */
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<SplitBrainWitnessReport> }
 
-/** The witness's state. Sent on subscription and after each change. */
+/**
+ * The status of the split-brain witness, the external store in which nodes record the addresses that they announce. A
+ * subscriber receives it at once and after each change.
+ */
 export interface SplitBrainWitnessReport {
   readonly kind: "witness-report"
   readonly displayUrl: string
   /** Whether the witness store is reachable. Undefined until the first request has completed. */
   readonly up: boolean | undefined
-  /** The number of addresses that this node claims. */
+  /** The number of addresses that this node claims in the split-brain witness. */
   readonly claims: number
   /** The number of announced addresses that are not recorded in the witness store, because they exceed the limit per node. */
   readonly unclaimed: number
-  /** The addresses that another node has claimed in the witness store for some time, while this node claims or watches them. */
+  /**
+   * The lasting conflicts in the split-brain witness. In each, another node claims an address that this node claims or watches.
+   */
   readonly conflicts: readonly SplitBrainWitnessConflict[]
   readonly counts: SplitBrainWitnessCounts
 }

@@ -18,13 +18,13 @@ export interface SplitBrainWitnessConfig {
   readonly store: SplitBrainWitnessStore
 }
 
-/** How often this node renews its claims. */
+/** How often this node renews its address claims in the split-brain witness. */
 const renewEveryMs = 1000
-/** How long a claim lasts without renewal. */
+/** How long this node's claim to an address stays in the split-brain witness if it is not renewed. */
 const ttlMs = 5000
 /** The timeout of a request to the witness store. A later response is ignored. */
 const exchangeTimeoutMs = 2000
-/** The maximum back-off. The delay doubles with each consecutive failure. */
+/** The longest delay before a retry. The delay doubles with each consecutive failure. */
 const maxBackoffMs = 15_000
 const maxClaims = 4096
 
@@ -104,7 +104,7 @@ function release(state: WitnessState): WitnessState {
   const claimed = new Set(announced.claim)
   const released = new Set([...state.released].filter((ip) => !claimed.has(ip)))
   for (const ip of epochs.keys()) if (!claimed.has(ip)) released.add(ip)
-  // The queue can be truncated, because claims expire after a few seconds anyway.
+  // Limit the queue of claims to release. Dropping some is harmless, because claims expire after a few seconds anyway.
   const bounded = new Set([...released].slice(-maxClaims))
   return { ...state, epochs: new Map([...epochs].filter(([ip]) => claimed.has(ip))), released: bounded }
 }

@@ -78,7 +78,9 @@ const types: Readonly<Record<TypedSchema["type"], { matches: (value: unknown) =>
   },
 }
 
-/** Returns the constraints that a well-typed value violates. */
+/**
+ * Returns the schema constraints, such as a maximum length, that a value violates. The value must already have the right type.
+ */
 function* findViolatedLimits(schema: TypedSchema, value: unknown): Iterable<string> {
   const { minLength = 0, maxLength = Infinity, minItems = 0, maxItems = Infinity, pattern, format } = schema
   const {

@@ -88,7 +88,7 @@ export const arrayField = <Item>(
   items,
 })
 
-/** A map of strings. */
+/** Returns the schema of a map from strings to strings, such as a set of labels. */
 export const labelsField = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...toOptions(details),
