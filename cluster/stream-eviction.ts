@@ -25,13 +25,13 @@ export interface GossipStreamUsage {
  */
 export function selectStreamToEvict<G extends GossipStreamUsage>(
   streams: readonly G[],
-  weigh: (stream: G) => number,
-  isKnown: (address: string) => boolean,
+  getUsage: (stream: G) => number,
+  isMemberAddress: (address: string) => boolean,
 ): G | undefined {
   const weights = new Map<string, number>()
-  for (const stream of streams) weights.set(stream.address, (weights.get(stream.address) ?? 0) + weigh(stream))
-  const nonMembers = [...weights].filter(([address]) => !isKnown(address))
+  for (const stream of streams) weights.set(stream.address, (weights.get(stream.address) ?? 0) + getUsage(stream))
+  const nonMembers = [...weights].filter(([address]) => !isMemberAddress(address))
   const candidates = nonMembers.some(([, weight]) => weight > 0) ? nonMembers : [...weights]
   const [heaviest] = candidates.reduce((max, entry) => (entry[1] > max[1] ? entry : max), ["", 0])
-  return streams.find((stream) => stream.address === heaviest && weigh(stream) > 0)
+  return streams.find((stream) => stream.address === heaviest && getUsage(stream) > 0)
 }

@@ -29,18 +29,23 @@ export type ValidationErrorCallback = (
 ) => void
 
 /**
- * Returns `addError`, which appends a validation error for one object to `into`, and `isValid`, which is true if none was
+ * Returns `addError`, which appends a validation error for one object to `errors`, and `isValid`, which is true if none was
  * added.
  */
 export function createValidationErrorCollector(
-  into: ValidationError[],
+  errors: ValidationError[],
   kind: ConfigurationKind,
   name: string,
 ): { addError: ValidationErrorCallback; isValid: () => boolean } {
-  const before = into.length
+  const before = errors.length
   return {
     addError: (field, text, more) =>
-      void into.push({ object: { kind, name }, field, text, ...(more === "transient" ? { isTransient: true } : more) }),
-    isValid: () => into.length === before,
+      void errors.push({
+        object: { kind, name },
+        field,
+        text,
+        ...(more === "transient" ? { isTransient: true } : more),
+      }),
+    isValid: () => errors.length === before,
   }
 }

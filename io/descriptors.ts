@@ -45,8 +45,8 @@ export function createFileDescriptorTable(capacity = 8192): SharedArrayBuffer {
 }
 
 /** Closes the descriptors of an exited thread and returns their number. Call it only after the `exit` event. */
-export function closeLeakedDescriptors(shared: SharedArrayBuffer): number {
-  const slots = new Int32Array(shared)
+export function closeLeakedDescriptors(descriptorTable: SharedArrayBuffer): number {
+  const slots = new Int32Array(descriptorTable)
   let closed = 0
   for (let slot = 0; slot < slots.length; slot++) {
     const fd = Atomics.exchange(slots, slot, 0) - 1

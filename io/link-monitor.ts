@@ -33,7 +33,7 @@ const maxDatagramsPerRead = 64
 const groups = netlinkGroup.link | netlinkGroup.ipv4Address | netlinkGroup.ipv6Address
 
 /** Subscribes to link and address events of this network namespace. */
-export function monitorLinks(loop: PollLoop, on: LinkEventHandlers): SyscallResult<CancelFunction> {
+export function monitorLinks(loop: PollLoop, handlers: LinkEventHandlers): SyscallResult<CancelFunction> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, addressFamily.netlink, type, netlinkRouteProtocol)
   if (!opened.ok) return opened
@@ -45,8 +45,8 @@ export function monitorLinks(loop: PollLoop, on: LinkEventHandlers): SyscallResu
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {
-    for (const index of drain(fd, buffer, on)) on.onRemoved(index)
-    on.changed()
+    for (const index of drain(fd, buffer, handlers)) handlers.onRemoved(index)
+    handlers.changed()
   })
   return {
     ok: true,

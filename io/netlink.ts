@@ -136,9 +136,9 @@ export function decodeNetlinkAddress(body: DataView): LinkAddress | undefined {
 }
 
 /** Decodes rtattr attributes: length, type and payload, padded to four bytes. The payloads are views into `body`. */
-export function decodeNetlinkAttributes(body: DataView, from: number): Map<number, Uint8Array> {
+export function decodeNetlinkAttributes(body: DataView, offset: number): Map<number, Uint8Array> {
   const found = new Map<number, Uint8Array>()
-  for (let at = from; at + 4 <= body.byteLength; ) {
+  for (let at = offset; at + 4 <= body.byteLength; ) {
     const length = body.getUint16(at, true)
     if (length < 4 || at + length > body.byteLength) break
     found.set(body.getUint16(at + 2, true) & 0x3fff, new Uint8Array(body.buffer, body.byteOffset + at + 4, length - 4))

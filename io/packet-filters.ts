@@ -155,8 +155,8 @@ const filters = {
 
 export type PacketFilterKind = keyof typeof filters
 
-export const buildBpfFilterProgram = (frames: PacketFilterKind, interfaceIndex: number): Buffer =>
-  assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[frames]])
+export const buildBpfFilterProgram = (filterKind: PacketFilterKind, interfaceIndex: number): Buffer =>
+  assembleBpf([...buildInterfaceFilter(interfaceIndex), ...filters[filterKind]])
 
 export function assembleBpf(program: readonly BpfInstruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)

@@ -132,8 +132,8 @@ export class PacketSocket {
  */
 export function openPacketSocket(
   loop: PollLoop,
-  at: PacketFilter | CaptureFilter,
-  on: PacketSocketHandlers,
+  filter: PacketFilter | CaptureFilter,
+  handlers: PacketSocketHandlers,
   onClosed: (socket: PacketSocket) => void,
 ): SyscallResult<PacketSocket> {
   const type = socketType.raw | socketType.nonBlocking | socketType.closeOnExec
@@ -143,12 +143,13 @@ export function openPacketSocket(
   // Request 1 MiB. The kernel caps it at net.core.rmem_max.
   setsockopt(fd, socketLevel.socket, socketOption.receiveBuffer, Uint8Array.of(0, 0, 0x10, 0), 4)
   const failed =
-    "frames" in at
-      ? (attachFilter(fd, buildBpfFilterProgram(at.frames, at.interfaceIndex)) ??
-        setReceiveMode(fd, at) ??
-        bindTo(fd, at.interfaceIndex, etherTypeByFrames[at.frames]))
-      : (attachFilter(fd, compileCaptureFilter(at)) ?? bindTo(fd, at.interfaceIndex, etherType.all))
-  if (failed === undefined) return { ok: true, value: new PacketSocket(fd, at.interfaceIndex, loop, on, onClosed) }
+    "frames" in filter
+      ? (attachFilter(fd, buildBpfFilterProgram(filter.frames, filter.interfaceIndex)) ??
+        setReceiveMode(fd, filter) ??
+        bindTo(fd, filter.interfaceIndex, etherTypeByFrames[filter.frames]))
+      : (attachFilter(fd, compileCaptureFilter(filter)) ?? bindTo(fd, filter.interfaceIndex, etherType.all))
+  if (failed === undefined)
+    return { ok: true, value: new PacketSocket(fd, filter.interfaceIndex, loop, handlers, onClosed) }
   loop.descriptors.close(fd)
   return failed
 }

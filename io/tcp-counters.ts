@@ -50,15 +50,15 @@ const meanings = {
  */
 export function explainConnectTimeout(
   { signed, minimumTtl }: SecurityOptions,
-  before: TcpCounters,
-  now: TcpCounters,
+  countersBefore: TcpCounters,
+  countersNow: TcpCounters,
 ): string | undefined {
   const relevant = [
     ...(signed === undefined ? [] : meanings[signed]),
     ...(minimumTtl === undefined ? [] : meanings.ttl),
   ]
   const increases = relevant.flatMap(([name, meaning]) => {
-    const more = (now.get(name) ?? 0) - (before.get(name) ?? 0)
+    const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
     return more > 0 ? [`${more} ${more === 1 ? "segment" : "segments"} ${meaning} (${name} of this host)`] : []
   })
   if (increases.length > 0) return increases.join("; ")

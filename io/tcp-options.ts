@@ -53,13 +53,13 @@ export function setTcpOptions(
 
 export function setIntegerSocketOption(
   fd: number,
-  at: number,
+  level: number,
   option: number,
   value: number,
   description: string,
 ): SyscallResult<void> {
   const bytes = new Uint8Array(Int32Array.of(value).buffer)
-  const result = setsockopt(fd, at, option, bytes, bytes.length)
+  const result = setsockopt(fd, level, option, bytes, bytes.length)
   return result < 0 ? toSyscallFailureWithoutErrnoName(`setting ${description}`, result) : syscallSuccess
 }
 

@@ -32,22 +32,23 @@ export interface PreparedTcpSocket {
 }
 
 /** Creates a TCP socket with the options that must be set before connecting. Node's own event loop then handles the socket. */
-export function prepareTcpSocket(to: TcpTarget): SyscallResult<PreparedTcpSocket> {
-  const host = resolveHost(to)
+export function prepareTcpSocket(target: TcpTarget): SyscallResult<PreparedTcpSocket> {
+  const host = resolveHost(target)
   if (!host.ok) return host
-  const zoned = withZone(host.value, to.device)
+  const zoned = withZone(host.value, target.device)
   if (!zoned.ok) return zoned
   const opened = openStream(host.value)
   if (!opened.ok) return opened
   const fd = opened.value
-  const ready = setTcpOptions(fd, to, host.value)
-  const bound = ready.ok && to.sourceAddress !== undefined ? bindSource(fd, host.value, to.sourceAddress) : ready
+  const ready = setTcpOptions(fd, target, host.value)
+  const bound =
+    ready.ok && target.sourceAddress !== undefined ? bindSource(fd, host.value, target.sourceAddress) : ready
   if (!bound.ok) {
     closeDescriptor(fd)
     return bound
   }
-  const signed = to.md5Password !== undefined ? "md5" : to.authentication !== undefined ? "ao" : undefined
-  const securityOptions = { signed, minimumTtl: to.minimumTtl } as const
+  const signed = target.md5Password !== undefined ? "md5" : target.authentication !== undefined ? "ao" : undefined
+  const securityOptions = { signed, minimumTtl: target.minimumTtl } as const
   const before = readTcpCounters()
   return {
     ok: true,
@@ -117,11 +118,11 @@ interface ListenAt extends Pick<TcpOptions, "device" | "ttl" | "minimumTtl"> {
 }
 
 /** Opens a listening socket. Accepted connections inherit its options and their peer's key. */
-export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpListener>> {
-  const opened = openStream(at.address)
+export function listenTcpWithOptions(options: ListenAt): Promise<SyscallResult<TcpListener>> {
+  const opened = openStream(options.address)
   if (!opened.ok) return Promise.resolve(opened)
   const fd = opened.value
-  const ready = startListening(fd, at)
+  const ready = startListening(fd, options)
   if (!ready.ok) {
     closeDescriptor(fd)
     return Promise.resolve(ready)
@@ -134,7 +135,7 @@ export function listenTcpWithOptions(at: ListenAt): Promise<SyscallResult<TcpLis
     server.once("error", ({ message }) => resolve({ ok: false, error: { code: "EIO", message } }))
     server.listen({ fd }, () => {
       const local = server.address()
-      const port = local === null || typeof local === "string" ? at.port : local.port
+      const port = local === null || typeof local === "string" ? options.port : local.port
       const setPeerKey = createTcpAuthKeySetter(fd)
       const setKey: TcpListener["setKey"] = (peer, key) =>
         isOpen

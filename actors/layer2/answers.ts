@@ -12,23 +12,26 @@ export type AnnouncementLocation = "here" | "elsewhere" | undefined
 export const includesInterface = (interfaces: Layer2AddressRole["interfaces"], name: string): boolean =>
   interfaces === "all" || interfaces.includes(name)
 
-/** Returns where this node announces an address according to the election, as seen from the interface `name`. */
-export function getAnnouncementLocation(name: string, address: Layer2AddressRole | undefined): AnnouncementLocation {
+/** Returns where this node announces an address according to the election, as seen from the interface `interfaceName`. */
+export function getAnnouncementLocation(
+  interfaceName: string,
+  address: Layer2AddressRole | undefined,
+): AnnouncementLocation {
   if (address?.role !== "own") return undefined
-  return includesInterface(address.interfaces, name) ? "here" : "elsewhere"
+  return includesInterface(address.interfaces, interfaceName) ? "here" : "elsewhere"
 }
 
 /**
- * Returns where this node really announces an address. `answer` is the election result. Failure detection can override that
+ * Returns where this node really announces an address. `elected` is the election result. Failure detection can override that
  * result, for example when this node takes the address over from a failed node.
  */
 export function applyElectionOverrides(
-  answer: AnnouncementLocation,
+  elected: AnnouncementLocation,
   ip: Ip,
   { taken, yielded, handingOver }: ElectionOverrides,
 ): AnnouncementLocation {
   if (yielded.has(ip)) return undefined
-  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : answer
+  return taken.has(ip) || handingOver?.has(ip) === true ? "here" : elected
 }
 
 const none: ReadonlySet<Ip> = new Set()

@@ -20,13 +20,13 @@ const batchSize = 64
 /** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
 export function updateAnnouncementBursts(
   bursts: AnnouncementBursts,
-  before: ReadonlySet<Ip>,
-  now: ReadonlySet<Ip>,
+  oldAddresses: ReadonlySet<Ip>,
+  newAddresses: ReadonlySet<Ip>,
   nowMs: number,
 ): AnnouncementBursts {
   const next = new Map(bursts)
-  for (const ip of before) if (!now.has(ip)) next.delete(ip)
-  for (const ip of now) if (!before.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
+  for (const ip of oldAddresses) if (!newAddresses.has(ip)) next.delete(ip)
+  for (const ip of newAddresses) if (!oldAddresses.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
   return next
 }
 

@@ -170,14 +170,14 @@ export class ArpNdpFrameTotals {
 
 const maxFullReport = 16
 
-/** Merges a report that lists only changed frame totals into the previous report. Modifies the totals in `before`. */
+/** Merges a report that lists only changed frame totals into the previous report. Modifies the totals in `previous`. */
 export function mergeLayer2Reports(
-  before: Layer2Report | undefined,
+  previous: Layer2Report | undefined,
   { isPartial, ...report }: Layer2Report,
 ): Layer2Report {
-  if (isPartial !== true || before === undefined) return report
+  if (isPartial !== true || previous === undefined) return report
   for (const counter of counters) {
-    const totals: Record<string, number> = before[counter]
+    const totals: Record<string, number> = previous[counter]
     for (const [ip, total] of Object.entries(report[counter])) {
       if (total === 0) delete totals[ip]
       else totals[ip] = total

@@ -15,11 +15,11 @@ const maxWaiters = 16
 
 /** Adds an actor that waits until `interfaces` have finished their hand-overs. */
 export const addHandOverWaiter = (
-  before: PendingAddressHandOver | undefined,
+  handOver: PendingAddressHandOver | undefined,
   waiter: ActorRef<AddressHandOverReply>,
   interfaces: Iterable<string>,
 ): PendingAddressHandOver => ({
-  waiters: [...(before?.waiters ?? []), waiter].slice(-maxWaiters),
+  waiters: [...(handOver?.waiters ?? []), waiter].slice(-maxWaiters),
   waitingFor: new Set(interfaces),
 })
 
@@ -29,9 +29,9 @@ export const addHandOverWaiter = (
  */
 export const finishInterfaceHandOver = (
   handOver: PendingAddressHandOver | undefined,
-  name: string,
+  interfaceName: string,
 ): PendingAddressHandOver | undefined =>
-  handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== name)) }
+  handOver && { ...handOver, waitingFor: new Set([...handOver.waitingFor].filter((other) => other !== interfaceName)) }
 
 /**
  * If all interfaces have handed their addresses over, notifies the waiting actors and returns undefined. Otherwise returns

@@ -46,10 +46,10 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
  * removed from the map, because Pod interfaces come and go.
  */
 export function withMonitoredNodes(
-  before: Layer2State["monitoredNodes"],
+  nodesByInterface: Layer2State["monitoredNodes"],
   { name, nodes }: InterfaceMonitoredNodesReport,
 ): Layer2State["monitoredNodes"] {
-  const next = new Map(before)
+  const next = new Map(nodesByInterface)
   if (nodes.responsive.length === 0 && nodes.silent.length === 0) next.delete(name)
   else next.set(name, nodes)
   return next

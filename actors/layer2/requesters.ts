@@ -23,11 +23,14 @@ export type ArpNdpRequestersByAddress = ReadonlyMap<Ip, readonly ArpNdpRequester
  */
 export const maxArpNdpRequestersPerAddress = 8
 
-/** Adds the senders of ARP and NDP requests in `more` to `known`, and keeps the newest senders for each address. */
-export function addArpNdpRequesters(known: Map<Ip, readonly ArpNdpRequester[]>, more: ArpNdpRequestersByAddress): void {
-  for (const [address, newer] of more) {
-    const older = (known.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
-    known.set(address, [...older, ...newer].slice(-maxArpNdpRequestersPerAddress))
+/** Adds the senders of ARP and NDP requests in `newRequesters` to `requesters`, and keeps the newest senders for each address. */
+export function addArpNdpRequesters(
+  requesters: Map<Ip, readonly ArpNdpRequester[]>,
+  newRequesters: ArpNdpRequestersByAddress,
+): void {
+  for (const [address, newer] of newRequesters) {
+    const older = (requesters.get(address) ?? []).filter(({ ip }) => !newer.some((one) => one.ip === ip))
+    requesters.set(address, [...older, ...newer].slice(-maxArpNdpRequestersPerAddress))
   }
 }
 

@@ -82,30 +82,30 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe. `existing` lists the nodes whose time of last answer is kept, even if they are not probed now. Such
- * a node is then still reported if it recovers and fails again before its next probe.
+ * Sets the nodes to probe. `existingNodes` lists the nodes whose time of last answer is kept, even if they are not probed now.
+ * Such a node is then still reported if it recovers and fails again before its next probe.
  */
 export function withNodesToProbe(
-  watch: NodeProbeSchedule,
-  self: string,
+  schedule: NodeProbeSchedule,
+  ownNodeName: string,
   nodes: readonly string[],
-  existing: ReadonlySet<string>,
+  existingNodes: ReadonlySet<string>,
 ): NodeProbeSchedule {
-  const sorted = nodes.filter((name) => name !== self).toSorted()
-  const after = sorted.findIndex((name) => name > self)
+  const sorted = nodes.filter((name) => name !== ownNodeName).toSorted()
+  const after = sorted.findIndex((name) => name > ownNodeName)
   const others = after < 0 ? sorted : [...sorted.slice(after), ...sorted.slice(0, after)]
   const probed = new Set(others)
   const filterTimes = (times: ReadonlyMap<string, number>, names: ReadonlySet<string>) =>
     new Map([...times].filter(([name]) => names.has(name)))
   // Probe new nodes at once, because a node can be reported as unresponsive only after it has answered at least once.
-  const isNew = others.slice(0, maxProbed).some((name) => !watch.others.includes(name))
-  const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : watch.probedAllMs
+  const isNew = others.slice(0, maxProbed).some((name) => !schedule.others.includes(name))
+  const probedAllMs = isNew ? Number.NEGATIVE_INFINITY : schedule.probedAllMs
   return {
-    ...watch,
+    ...schedule,
     others,
     probedAllMs,
-    answeredMs: filterTimes(watch.answeredMs, existing),
-    silentSinceMs: filterTimes(watch.silentSinceMs, probed),
+    answeredMs: filterTimes(schedule.answeredMs, existingNodes),
+    silentSinceMs: filterTimes(schedule.silentSinceMs, probed),
   }
 }
 
@@ -127,12 +127,12 @@ const planImmediateRound = ({ others }: NodeProbeSchedule): NodeProbeRound => ({
 })
 
 /** Returns the nodes to probe next, and the delay until those probes are due. */
-export function planNodeProbeRound(watch: NodeProbeSchedule, nowMs: number): NodeProbeRound {
-  const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = watch
+export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): NodeProbeRound {
+  const { others, answeredMs, silentSinceMs, probedAllMs, responsive } = schedule
   const all = others.slice(0, maxProbed)
   if (silentSinceMs.size > 0) {
     if (silentSinceMs.values().some((sinceMs) => nowMs - sinceMs < newSilence.forMs))
-      return { ...planImmediateRound(watch), inMs: newSilence.pauseMs }
+      return { ...planImmediateRound(schedule), inMs: newSilence.pauseMs }
     const isRecent = [...silentSinceMs.values()].some((sinceMs) => nowMs - sinceMs < longSilentMs)
     return { nodes: all, isThorough: true, inMs: isRecent ? silenceIntervalMs : longSilenceIntervalMs }
   }

@@ -32,7 +32,7 @@ export interface GossipBroadcastBatch {
 export function takeBroadcastBatch(
   queue: readonly GossipBroadcast[],
   budgetBytes: number,
-  limit: number,
+  retransmitLimit: number,
 ): GossipBroadcastBatch {
   const ordered = [...queue].sort(
     (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.order - a.order,
@@ -50,7 +50,7 @@ export function takeBroadcastBatch(
     budget -= cost
     messages.push(broadcast.bytes)
     const sent = { ...broadcast, transmits: broadcast.transmits + 1 }
-    ;(sent.transmits >= limit ? finished : kept).push(sent)
+    ;(sent.transmits >= retransmitLimit ? finished : kept).push(sent)
   }
   return { messages, queue: kept, finished }
 }

@@ -26,13 +26,13 @@ const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): 
 
 /** Deducts an increase of a node's incarnation number from the node's rate limit, and returns the updated limit. */
 export function chargeIncarnationRateLimit(
-  known: SwimNode | undefined,
+  node: SwimNode | undefined,
   incarnation: number,
   nowMs: number,
 ): IncarnationRateLimit {
   const full: IncarnationRateLimit = { steps: burst, atMs: nowMs }
-  if (!known || incarnation <= known.incarnation) return known?.incarnationBudget ?? full
-  const steps = computeAvailableSteps(known, nowMs) - (incarnation - known.incarnation)
+  if (!node || incarnation <= node.incarnation) return node?.incarnationBudget ?? full
+  const steps = computeAvailableSteps(node, nowMs) - (incarnation - node.incarnation)
   return steps < 0 ? full : { steps, atMs: nowMs }
 }
 
@@ -44,13 +44,14 @@ export function chargeIncarnationRateLimit(
 export function computeMaxIncarnation(
   { name: self }: Pick<SwimState, "name">,
   name: string,
-  known: SwimNode | undefined,
+  knownNode: SwimNode | undefined,
   isVerified: boolean,
   nowMs: number,
 ): number {
   const isSelf = name === self
   if (isVerified && !isSelf) return maxIncarnation
-  if (!known) return maxInitialIncarnation
-  const reachable = known.incarnation + Math.max(0, computeAvailableSteps(known, nowMs) - (isSelf ? reserve : 0))
+  if (!knownNode) return maxInitialIncarnation
+  const reachable =
+    knownNode.incarnation + Math.max(0, computeAvailableSteps(knownNode, nowMs) - (isSelf ? reserve : 0))
   return Math.min(maxIncarnation, isVerified ? Math.max(reachable, maxInitialIncarnation) : reachable)
 }

@@ -34,9 +34,9 @@ export function onPushPullTick(context: SwimStepContext): void {
 }
 
 /** Starts a push/pull (full state exchange) with the node now. */
-export function startPushPullWith(context: SwimStepContext, name: string): void {
-  const node = context.draft.nodes.get(name)
-  if (node && isAliveOrSuspect(node) && name !== context.draft.name) exchangeTables(context, node)
+export function startPushPullWith(context: SwimStepContext, nodeName: string): void {
+  const node = context.draft.nodes.get(nodeName)
+  if (node && isAliveOrSuspect(node) && nodeName !== context.draft.name) exchangeTables(context, node)
 }
 
 /** When a dead node comes back, about this many members exchange member lists with it, whatever the size of the cluster. */
@@ -47,11 +47,11 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestCatchUpPushPull(context: SwimStepContext, name: string): void {
+export function requestCatchUpPushPull(context: SwimStepContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
-  startPushPullWith(context, name)
+  startPushPullWith(context, nodeName)
 }
 
 const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
@@ -131,9 +131,9 @@ function mergeTable(
  */
 export function checkGossipVersions(
   context: SwimStepContext,
-  remote: readonly PushPullMemberEntry[],
+  remoteMembers: readonly PushPullMemberEntry[],
 ): string | undefined {
-  const all = [...listPushPullNodes(context), ...remote]
+  const all = [...listPushPullNodes(context), ...remoteMembers]
   for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
