@@ -2,7 +2,7 @@ import type { ClusterApi } from "../config/cluster-api.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { allocatorActor } from "./allocator/allocator.ts"
-import { statusWriterActor } from "./allocator/writer.ts"
+import { serviceStatusWriterActor } from "./allocator/writer.ts"
 import { kubernetesWatchActor } from "./api.ts"
 import { serviceConditionsActor } from "./service-conditions/service-conditions.ts"
 import type { AllocatorConfig } from "./allocator/allocator-state.ts"
@@ -76,7 +76,7 @@ function lead(state: ControllerState, context: Self): ControllerState {
   const { api, loadBalancerClass = "", namespace = "metallb-system", history, retention, probeStore } = state.config
   const writer = context.spawn({
     id: "writer",
-    actor: statusWriterActor,
+    actor: serviceStatusWriterActor,
     config: { api },
     mailbox: largeMailbox,
     shutdownMs: 10_000,

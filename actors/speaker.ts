@@ -17,7 +17,7 @@ import type {
   AddressHandOverReply,
   Layer2AddressRole,
   Layer2Command,
-  Layer2TableSettings,
+  GlobalLayer2Settings,
   Layer2AddressTableUpdate,
 } from "./layer2/messages.ts"
 import type { AnnouncerCommand, SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "./announcer/messages.ts"
@@ -26,15 +26,15 @@ import type { BfdCommand } from "./bfd/messages.ts"
 import type {
   BgpOrBfdThreadName,
   BgpThreadsNeededMessage,
-  PeersActorCommand,
+  BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./peers/messages.ts"
-import { peersActor } from "./peers/peers.ts"
-import { nodeWatchActor, type NodeWatchMessage, type NodeProbePorts } from "./node-watch/node-watch.ts"
-import type { ProbeThreadRequest, ProbeCommand } from "./probe/messages.ts"
+import { bgpPeerManagerActor } from "./peers/peers.ts"
+import { nodeWatchActor, type NodeWatchMessage, type NodeProbeTcpPorts } from "./node-watch/node-watch.ts"
+import type { ProbeThreadRequest, RunProbesCommand } from "./probe/messages.ts"
 import { probeActor } from "./probe/probe.ts"
-import type { PasswordSecretReader } from "./peers/sessions.ts"
-import { speakerReportsActor } from "./reports/reports.ts"
+import type { BgpPasswordSecretHandling } from "./peers/sessions.ts"
+import { speakerStatusReporterActor } from "./reports/reports.ts"
 import type {
   BgpCommand,
   DesiredPeersWithoutRoutes,
@@ -62,14 +62,14 @@ export interface SpeakerConfig
     readonly observer?: ThreadEntryPoint<ProbeThreadRequest>
   }
   /** The FRR backend. Absent for native BGP. */
-  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: PasswordSecretReader }
+  readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretHandling }
   /**
    * The witness (an external store that detects split brains), and what to do about a split brain. Absent if none is
    * configured.
    */
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
-  readonly nodeWatch?: NodeProbePorts
+  readonly nodeWatch?: NodeProbeTcpPorts
   /** Label selector of the speaker Pods, whose addresses gossip joins. */
   readonly memberlistLabels?: string
 }
@@ -88,7 +88,7 @@ export type SpeakerMessage =
   | { readonly kind: "drain"; readonly isDrained: boolean }
   | { readonly kind: "drain-status"; readonly replyTo: ActorRef<DrainStatus> }
   /** Tests from this node whether a Service is reachable, for `troupe diagnose`. */
-  | ProbeCommand
+  | RunProbesCommand
   /** Shuts gossip, BGP and BFD down gracefully. Stop the actor system after the reply. */
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
@@ -114,15 +114,15 @@ interface SpeakerState {
   readonly bfd: ActorRef<BfdCommand>
   /** The state of the BGP and BFD threads. */
   readonly bgpThreads: Readonly<Record<BgpOrBfdThreadName, "absent" | "starting" | "running">>
-  readonly peers: ActorRef<PeersActorCommand>
+  readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly announcer: ActorRef<AnnouncerCommand>
-  readonly probe: ActorRef<ProbeCommand> | undefined
+  readonly probe: ActorRef<RunProbesCommand> | undefined
   readonly nodeWatch: ActorRef<NodeWatchMessage> | undefined
   readonly api: ActorRef<never> | undefined
   /** The last accepted configuration, for a restarted announcer. */
   readonly lastValid: ConfigurationSnapshot | undefined
   /** A copy of the layer 2 thread's address table. The announcer gets it back after a restart. */
-  readonly lastTable: DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>
+  readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
   /**
@@ -191,13 +191,13 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
       })
     const reports = context.spawn({
       id: "reports",
-      actor: speakerReportsActor,
+      actor: speakerStatusReporterActor,
       config: { nodeName, api },
       started: () => ({ kind: "reports-started" }),
     })
     const peers = context.spawn({
       id: "peers",
-      actor: peersActor,
+      actor: bgpPeerManagerActor,
       config: omitUndefined({
         nodeName,
         api,
@@ -340,7 +340,7 @@ async function forwardWithPeersStatus(
   request: Extract<SpeakerMessage, { readonly kind: "status" | "metrics" | "drain-status" }>,
   context: Context<Message>,
 ): Promise<void> {
-  const reply = await context.ask<PeersActorCommand, BgpPeeringStatus>(
+  const reply = await context.ask<BgpPeerManagerCommand, BgpPeeringStatus>(
     peers,
     (replyTo) => ({ kind: "status", replyTo }),
     peersTimeoutMs,

@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import {
   type AddressRetentionRecords,
   formatAddressRetentionRecords,
-  maxRetentionRecordsBytes,
+  maxAddressRetentionBytes,
   parseAddressRetentionRecords,
   addressRetentionConfigMapName,
 } from "../config/address-records.ts"
@@ -14,9 +14,9 @@ import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../kubernetes/client/collections.ts"
 import { openConfigMapStore } from "../kubernetes/client/config-map-store.ts"
 import { toServiceFacts } from "../kubernetes/client/facts/service.ts"
-import { silentClientLogger } from "../kubernetes/client/log.ts"
+import { noOpApiClientLogger } from "../kubernetes/client/log.ts"
 import type { Ip } from "../protocols/ip.ts"
-import { listCollection } from "./manifests/cluster.ts"
+import { listApiCollection } from "./manifests/cluster.ts"
 
 const maxAttempts = 5
 
@@ -25,9 +25,12 @@ const maxAttempts = 5
  * on a cluster that runs MetalLB.
  * @throws {UserError} if the cluster cannot be read.
  */
-export async function exportAddresses(cluster: ApiServerClient, namespace: string): Promise<AddressRetentionRecords> {
+export async function exportServiceAddresses(
+  cluster: ApiServerClient,
+  namespace: string,
+): Promise<AddressRetentionRecords> {
   const { records } = await readRecords(
-    openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, silentClientLogger),
+    openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, noOpApiClientLogger),
   )
   for (const [key, addresses] of await listAssignments(cluster)) records.set(key, { addresses })
   return records
@@ -38,7 +41,7 @@ export async function exportAddresses(cluster: ApiServerClient, namespace: strin
  * records that conflict with a current address assignment, and returns a message for each of them.
  * @throws {UserError} if retention is off, the records are too large, or the cluster cannot be read or written.
  */
-export async function importAddresses(
+export async function importServiceAddresses(
   cluster: ApiServerClient,
   namespace: string,
   imported: AddressRetentionRecords,
@@ -48,7 +51,7 @@ export async function importAddresses(
   const conflicts = findConflicts(imported, assigned)
   const accepted = [...imported].filter(([key]) => !conflicts.has(key) && !assigned.has(key))
   const claimed = new Set(accepted.flatMap(([, { addresses }]) => addresses))
-  const store = openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, silentClientLogger)
+  const store = openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, noOpApiClientLogger)
   for (let attempt = 1; ; attempt++) {
     const { records, stored } = await readRecords(store)
     if (stored?.data["retention"] === "0s")
@@ -57,8 +60,8 @@ export async function importAddresses(
       if (!assigned.has(key) && addresses.some((ip) => claimed.has(ip))) records.delete(key)
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
     const assignments = formatAddressRetentionRecords(records)
-    if (assignments.length > maxRetentionRecordsBytes)
-      throw new UserError(`Nothing was imported because the records would exceed ${maxRetentionRecordsBytes} bytes.`)
+    if (assignments.length > maxAddressRetentionBytes)
+      throw new UserError(`Nothing was imported because the records would exceed ${maxAddressRetentionBytes} bytes.`)
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
@@ -93,7 +96,7 @@ async function readRecords(store: ConfigMapStore) {
 }
 
 async function listAssignments(cluster: ApiServerClient): Promise<ReadonlyMap<ServiceKey, readonly Ip[]>> {
-  const result = await listCollection(cluster, serviceCollection)
+  const result = await listApiCollection(cluster, serviceCollection)
   if ("failure" in result) throw new UserError(`Cannot list Services: ${result.failure}`)
   const all = result.objects
     .map(toServiceFacts)

@@ -1,12 +1,12 @@
-import type { FetchedHistory, HistoryEntryWithSource } from "../actors/history/merge.ts"
+import type { FetchedDaemonHistory, HistoryEntryWithSource } from "../actors/history/merge.ts"
 import type { DebugHistoryResponse } from "../actors/history/messages.ts"
 import { UserError } from "../common/user-error.ts"
 import { fetchHistory, type HistoryFetchOptions } from "./connect/debug-client.ts"
 import type { Daemon } from "./connect/daemons.ts"
-import { entryMentionsAnyName } from "../actors/history/entry.ts"
+import { doesHistoryEntryMentionAny } from "../actors/history/entry.ts"
 
 /** One daemon's history, with the times of request and response. */
-export interface DaemonHistoryResponse extends FetchedHistory {
+export interface DaemonHistoryResponse extends FetchedDaemonHistory {
   readonly daemon: Daemon
   readonly history: DebugHistoryResponse
 }
@@ -50,7 +50,7 @@ export async function tryFetchHistory(
   try {
     if (query.subjects.length <= maxNamesInUrl) return { daemon, ...(await fetchHistory(daemon.at, query)) }
     const all = await fetchHistory(daemon.at, { ...query, subjects: [] })
-    const entries = all.history.entries.filter((entry) => entryMentionsAnyName(entry, query.subjects))
+    const entries = all.history.entries.filter((entry) => doesHistoryEntryMentionAny(entry, query.subjects))
     return { daemon, ...all, history: { ...all.history, entries } }
   } catch (thrown) {
     if (!(thrown instanceof UserError)) throw thrown
@@ -62,10 +62,7 @@ export async function tryFetchHistory(
  * Returns the terms by which to search the history: `name` and, if it names a Service, that Service's IP addresses. The addresses
  * are needed because layer 2 history entries do not name the Service.
  */
-export function listNameAndServiceAddresses(
-  name: string,
-  entries: readonly HistoryEntryWithSource[],
-): readonly string[] {
+export function listHistorySearchTerms(name: string, entries: readonly HistoryEntryWithSource[]): readonly string[] {
   const ips = entries.flatMap((entry) =>
     "service" in entry && isService(entry.service, name) && "ips" in entry ? entry.ips : [],
   )

@@ -1,7 +1,7 @@
 import { escapeControlCharacters } from "../common/plain-text.ts"
 
 /** How a table column shrinks in a narrow terminal. */
-export interface ColumnLayout {
+export interface TableColumnLayout {
   /** The width to which the column may shrink. If it is absent, the column's cells are never shortened. */
   readonly minWidth?: number
   /** If true, the column is hidden when the table is too wide. Optional columns are hidden from right to left. */
@@ -18,7 +18,7 @@ const gap = "  "
  */
 export function formatTable(
   rows: readonly (readonly string[])[],
-  fit?: { readonly width: number; readonly columns: readonly ColumnLayout[] },
+  fit?: { readonly width: number; readonly columns: readonly TableColumnLayout[] },
 ): string {
   const maxWidth = fit?.width ?? Infinity
   const columns = Array.from({ length: rows.reduce((count, row) => Math.max(count, row.length), 0) }, (_, i) => {

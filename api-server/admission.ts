@@ -1,5 +1,5 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
-import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { decodeMetadata, validateMetadata } from "./metadata.ts"
 import {
   type StatusCause,
@@ -11,10 +11,10 @@ import {
   omit,
 } from "./object.ts"
 import { checkCelRules, hasCelRules } from "./schema/cel.ts"
-import { findTypeError } from "./schema/decode.ts"
+import { findJsonTypeMismatch } from "./schema/decode.ts"
 import { dropZeroValues, applySchemaDefaults, pruneUnknownFields } from "./schema/prune.ts"
 import { validateAgainstSchema } from "./schema/validate.ts"
-import { badRequestError, invalidValueCause, undecodableBodyError } from "./status.ts"
+import { badRequestError, invalidValueFieldError, undecodableBodyError } from "./status.ts"
 
 const MAX_SHOWN = 1024
 
@@ -22,7 +22,7 @@ const MAX_SHOWN = 1024
  * Returns a copy of a request body.
  * @throws {ApiError} 400 if it is not an object of this kind.
  */
-export function decodeRequestObject(kind: ServedKind, body: unknown): KubeObject {
+export function decodeRequestObject(kind: ServedResourceKind, body: unknown): KubeObject {
   const apiVersion = getApiVersion(kind)
   if (!isObject(body)) {
     throw badRequestError(
@@ -53,7 +53,7 @@ export function decodeRequestObject(kind: ServedKind, body: unknown): KubeObject
  * @throws {ApiError} 400 if a field has a type that kube-apiserver cannot decode.
  */
 export function pruneAndDefaultObject(
-  kind: ServedKind,
+  kind: ServedResourceKind,
   object: KubeObject,
   { shouldApplyDefaults = true } = {},
 ): { readonly object: KubeObject; readonly unknown: string[] } {
@@ -61,7 +61,7 @@ export function pruneAndDefaultObject(
   const unknown: string[] = []
   let body = pruneUnknownFields(kind.schema, { ...object, metadata: {} }, "", unknown) as JsonObject
   if (!kind.isCustom) {
-    const error = findTypeError(kind.schema, body, kind.kind)
+    const error = findJsonTypeMismatch(kind.schema, body, kind.kind)
     if (error !== undefined) throw undecodableBodyError(kind, error)
     if (kind.schema !== undefined) body = dropZeroValues(kind.schema, body) as JsonObject
     for (const half of ["spec", "status"]) {
@@ -80,7 +80,7 @@ export function pruneAndDefaultObject(
 
 /** Returns all validation errors of an object's metadata, schema and kind-specific rules. */
 export function validateObject(
-  kind: ServedKind,
+  kind: ServedResourceKind,
   object: KubeObject,
   old: KubeObject | undefined,
   subresource: string,
@@ -92,7 +92,7 @@ export function validateObject(
     if (errors.length > 0 && hasCelRules(kind.schema)) {
       const text =
         "some validation rules were not checked because the object was invalid; correct the existing errors to complete validation"
-      out.push(invalidValueCause("<nil>", "null", text))
+      out.push(invalidValueFieldError("<nil>", "null", text))
     }
   }
   out.push(...(kind.rules.validate?.(object, old, subresource) ?? []))

@@ -2,7 +2,7 @@ import { tryParseLosslessJson, parseLosslessJson } from "../common/exact-json.ts
 import type { IncomingMessage } from "node:http"
 import { parse as parseYaml } from "yaml"
 import { isObject } from "./object.ts"
-import { decodeProtobuf } from "./protobuf.ts"
+import { decodeKubernetesProtobuf } from "./protobuf.ts"
 import { ApiError, badRequestError, unsupportedMediaTypeError } from "./status.ts"
 
 const MAX_BYTES = 3 * 1024 * 1024
@@ -44,8 +44,8 @@ export function parseMediaType(header: string | undefined): string {
  */
 export function parseObjectBody(bytes: Buffer, type: string, kindName: string, isCustom: boolean): unknown {
   if (type === "" || type === "application/json") return parseJson(bytes, kindName)
-  if (type === "application/yaml" || type === "application/x-yaml") return parseApplyBody(bytes)
-  if (type === protobufType && !isCustom) return decodeProtobuf(bytes)
+  if (type === "application/yaml" || type === "application/x-yaml") return parseServerSideApplyBody(bytes)
+  if (type === protobufType && !isCustom) return decodeKubernetesProtobuf(bytes)
   throw unsupportedMediaTypeError(["application/json", "application/yaml", ...(isCustom ? [] : [protobufType])])
 }
 
@@ -66,7 +66,7 @@ function parseJson(bytes: Buffer, kindName: string): unknown {
  * Parses the YAML or JSON body of a server-side apply.
  * @throws {ApiError} 400 if it is invalid.
  */
-export function parseApplyBody(bytes: Buffer): unknown {
+export function parseServerSideApplyBody(bytes: Buffer): unknown {
   let value: unknown
   try {
     const text = bytes.toString("utf8")

@@ -1,5 +1,5 @@
 import type { ObjectChangeEvent } from "./history.ts"
-import type { ServedKind } from "./kinds/kind.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
 import { isObject, type ObjectStorageKey, type KubeObject, getArrayAt, getStringAt, formatTimestamp } from "./object.ts"
 import { conflictError, forbiddenError, notFoundError } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
@@ -15,7 +15,7 @@ const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-l
  * Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, cascading deletion is
  * synchronous.
  */
-export class ObjectDeleter {
+export class CascadingObjectDeleter {
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   /** Dependent objects, by the uid of their owner. */
@@ -28,7 +28,7 @@ export class ObjectDeleter {
   }
 
   delete(
-    kind: ServedKind,
+    kind: ServedResourceKind,
     key: ObjectStorageKey,
     options: DeleteOptions,
     isDryRun: boolean,
@@ -51,7 +51,7 @@ export class ObjectDeleter {
   }
 
   /** Returns true if finalizers keep the object after its deletion. */
-  hasFinalizers(kind: ServedKind, object: KubeObject): boolean {
+  hasFinalizers(kind: ServedResourceKind, object: KubeObject): boolean {
     return hasFinalizers(object, isNamespace(kind))
   }
 
@@ -132,7 +132,7 @@ function getOwnerUids(object: KubeObject): string[] {
   return (object.metadata.ownerReferences ?? []).filter(isObject).map((owner) => getStringAt(owner, "uid"))
 }
 
-const isNamespace = (kind: ServedKind): boolean => kind.storageKey === "/namespaces"
+const isNamespace = (kind: ServedResourceKind): boolean => kind.storageKey === "/namespaces"
 
 function hasFinalizers(object: KubeObject, isNamespaceObject: boolean): boolean {
   if ((object.metadata.finalizers ?? []).length > 0) return true

@@ -1,8 +1,8 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import { computeStorageVersionHash } from "./names.ts"
 import type { JsonObject } from "./object.ts"
-import type { KindRegistry } from "./registry.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
 
 export const kubernetesVersionInfo: JsonObject = {
   major: "1",
@@ -46,13 +46,13 @@ const subVerbs: Readonly<Record<string, readonly string[]>> = {
   token: ["create"],
 }
 
-function getSubresourceKind(kind: ServedKind, name: string): GroupVersionKind {
+function getSubresourceKind(kind: ServedResourceKind, name: string): GroupVersionKind {
   if (name === "scale") return ["autoscaling", "v1", "Scale"]
   return otherKinds[`${kind.resource}/${name}`] ?? getOwnKind(kind)
 }
 
 /** Returns the group, version and kind for discovery. For built-in kinds, the group and the version are empty. */
-function getOwnKind(kind: ServedKind): GroupVersionKind {
+function getOwnKind(kind: ServedResourceKind): GroupVersionKind {
   return kind.isCustom ? [kind.group, kind.version, kind.kind] : ["", "", kind.kind]
 }
 
@@ -61,10 +61,10 @@ function getSubresourceVerbs(name: string): readonly string[] {
 }
 
 /** Returns the versions of each group, with the preferred one first. */
-function groupKinds(registry: KindRegistry): Map<string, Map<string, ServedKind[]>> {
-  const result = new Map<string, Map<string, ServedKind[]>>()
+function groupKinds(registry: ResourceKindRegistry): Map<string, Map<string, ServedResourceKind[]>> {
+  const result = new Map<string, Map<string, ServedResourceKind[]>>()
   for (const kind of registry.kinds) {
-    const versions = result.get(kind.group) ?? new Map<string, ServedKind[]>()
+    const versions = result.get(kind.group) ?? new Map<string, ServedResourceKind[]>()
     result.set(kind.group, versions)
     versions.set(kind.version, [...(versions.get(kind.version) ?? []), kind])
   }
@@ -84,7 +84,7 @@ function getVersionPriority(version: string): number {
 }
 
 /** Builds the aggregated discovery document (`apidiscovery.k8s.io/v2`). */
-export function buildAggregatedDiscovery(registry: KindRegistry, isCore: boolean): JsonObject {
+export function buildAggregatedDiscoveryDocument(registry: ResourceKindRegistry, isCore: boolean): JsonObject {
   const items = [...groupKinds(registry)]
     .filter(([group]) => (group === "") === isCore)
     .map(([group, versions]) => ({
@@ -98,7 +98,7 @@ export function buildAggregatedDiscovery(registry: KindRegistry, isCore: boolean
   return { kind: "APIGroupDiscoveryList", apiVersion: "apidiscovery.k8s.io/v2", metadata: {}, items }
 }
 
-function toAggregatedResource(kind: ServedKind): JsonObject {
+function toAggregatedResource(kind: ServedResourceKind): JsonObject {
   return omitUndefined({
     resource: kind.resource,
     responseKind: toResponseKind(getOwnKind(kind)),
@@ -123,7 +123,10 @@ function toResponseKind([group, version, kind]: GroupVersionKind): JsonObject {
 }
 
 /** Builds an unaggregated discovery document for older clients. Returns undefined for an unknown path. */
-export function buildLegacyDiscovery(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
+export function buildLegacyDiscoveryDocument(
+  registry: ResourceKindRegistry,
+  path: readonly string[],
+): JsonObject | undefined {
   const [root, first, second] = path
   const all = groupKinds(registry)
   if (root === "api" && path.length === 1) {
@@ -149,7 +152,7 @@ function buildApiGroup(name: string, versions: readonly string[]): JsonObject {
   return { name, versions: entries, preferredVersion: entries[0] }
 }
 
-function buildResourceList(group: string, version: string, kinds: readonly ServedKind[]): JsonObject {
+function buildResourceList(group: string, version: string, kinds: readonly ServedResourceKind[]): JsonObject {
   return {
     kind: "APIResourceList",
     groupVersion: getApiVersion({ group, version }),

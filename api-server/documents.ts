@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { buildAggregatedDiscovery, buildLegacyDiscovery, kubernetesVersionInfo } from "./discovery.ts"
+import { buildAggregatedDiscoveryDocument, buildLegacyDiscoveryDocument, kubernetesVersionInfo } from "./discovery.ts"
 import { negotiateResponseFormat } from "./negotiate.ts"
 import { buildOpenApiV2 } from "./openapi-v2.ts"
 import { buildOpenApiDocument, buildOpenApiIndex } from "./openapi.ts"
-import type { KindRegistry } from "./registry.ts"
-import { finishResponse, respondJson, respondText } from "./respond.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
+import { sendResponseBody, respondJson, respondText } from "./respond.ts"
 import { PageNotFoundError } from "./routes.ts"
 
 /**
@@ -12,7 +12,7 @@ import { PageNotFoundError } from "./routes.ts"
  * @throws {PageNotFoundError} for an unknown discovery or OpenAPI path.
  */
 export function serveNonResourcePath(
-  registry: KindRegistry,
+  registry: ResourceKindRegistry,
   request: IncomingMessage,
   response: ServerResponse,
   path: string,
@@ -30,7 +30,7 @@ export function serveNonResourcePath(
   if (path === "/openapi/v2") {
     const { type, bytes } = buildOpenApiV2(registry, request.headers.accept)
     response.setHeader("content-type", type)
-    finishResponse(response, 200, bytes)
+    sendResponseBody(response, 200, bytes)
     return true
   }
   if (path === "/openapi/v3") {
@@ -53,11 +53,11 @@ export function serveNonResourcePath(
     if (wanted.as === "APIGroupDiscoveryList") {
       response.setHeader("content-type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
       response.setHeader("cache-control", "public")
-      respondJson(response, 200, buildAggregatedDiscovery(registry, parts[0] === "api"))
+      respondJson(response, 200, buildAggregatedDiscoveryDocument(registry, parts[0] === "api"))
       return true
     }
   }
-  const document = buildLegacyDiscovery(registry, parts)
+  const document = buildLegacyDiscoveryDocument(registry, parts)
   if (document === undefined) throw new PageNotFoundError()
   respondJson(response, 200, document)
   return true

@@ -5,7 +5,7 @@ import type { RevisionedObjectStore } from "./store.ts"
 const EVENTS = "/events"
 
 /** Deletes Kubernetes Events that exceed the age or count limit. It runs when an Event is created. */
-export class ExpiredEventDeleter {
+export class ExpiredKubernetesEventDeleter {
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
   readonly #limits: { readonly seconds: number; readonly count: number }

@@ -1,5 +1,5 @@
 import { stringifyLosslessJson } from "../common/exact-json.ts"
-import type { ServedKind } from "./kinds/kind.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
 import {
   isJsonEqual,
   getOwnProperty,
@@ -14,7 +14,7 @@ import {
 // Conversion between stored and served versions, and comparison of objects.
 
 /** Converts a stored object to the request's version. */
-export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObject {
+export function toServedVersion(kind: ServedResourceKind, object: KubeObject): KubeObject {
   return kind.rules.decode?.(object) ?? object
 }
 
@@ -23,7 +23,7 @@ export function toServedVersion(kind: ServedKind, object: KubeObject): KubeObjec
  * before the conversion. For a built-in kind, it runs after the conversion.
  */
 export function toStorageVersion(
-  kind: ServedKind,
+  kind: ServedResourceKind,
   object: KubeObject,
   modify: (working: KubeObject) => void,
 ): KubeObject {
@@ -65,7 +65,7 @@ export function withManagedFields(object: KubeObject, managedFields: readonly Ma
 }
 
 /** Increases `metadata.generation` in place if the desired state differs from that of `old`. */
-export function bumpGeneration(kind: ServedKind, object: KubeObject, old: KubeObject): void {
+export function bumpGeneration(kind: ServedResourceKind, object: KubeObject, old: KubeObject): void {
   if (kind.rules.hasGeneration !== true) return
   const ignored = new Set(["metadata", "apiVersion", "kind"])
   if (kind.rules.hasStatusSubresource === true) ignored.add("status")

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseObjectBody, parsePatch, parseApplyBody } from "./body.ts"
+import { parseObjectBody, parsePatch, parseServerSideApplyBody } from "./body.ts"
 import type { DeleteOptions } from "./deletion.ts"
-import { listObjects, buildListBody } from "./list.ts"
+import { listObjects, buildListResponseBody } from "./list.ts"
 import type { ResponseFormat } from "./negotiate.ts"
 import { getAtPath, isObject, type JsonObject, type KubeObject, getStringAt } from "./object.ts"
 import { applyJsonPatch } from "./patch/json.ts"
@@ -13,10 +13,10 @@ import {
   type ApiRequestTarget,
   type ObjectWriteResult,
 } from "./resources.ts"
-import { handleAuthReview } from "./reviews.ts"
+import { answerAuthReviewAsAllowed } from "./reviews.ts"
 import {
   badRequestError,
-  forbiddenFieldCause,
+  forbiddenFieldError,
   invalidOptionsError,
   methodNotAllowedError,
   unsupportedMediaTypeError,
@@ -105,7 +105,7 @@ export class ApiResourceHandlers {
     const { kind } = call.target
     const body = parseObjectBody(call.body, call.mediaType, kind.kind, kind.isCustom)
     if (kind.verbs.length === 1) {
-      const review = handleAuthReview(
+      const review = answerAuthReviewAsAllowed(
         kind.resource,
         typeof body === "object" && body !== null ? (body as JsonObject) : {},
       )
@@ -139,7 +139,7 @@ export class ApiResourceHandlers {
     const { kind } = target
     if (call.query.has("force") && call.mediaType !== "application/apply-patch+yaml")
       throw invalidOptionsError("PatchOptions", [
-        forbiddenFieldCause("force", "may not be specified for non-apply patch"),
+        forbiddenFieldError("force", "may not be specified for non-apply patch"),
       ])
     const change = (patch: (object: KubeObject, body: unknown) => unknown): ObjectWriteResult => {
       const body = parsePatch(call.body)
@@ -154,7 +154,7 @@ export class ApiResourceHandlers {
       case "application/json-patch+json":
         return change(applyJsonPatch)
       case "application/apply-patch+yaml":
-        return this.#resources.apply(target, parseApplyBody(call.body), call.query.get("force") === "true")
+        return this.#resources.apply(target, parseServerSideApplyBody(call.body), call.query.get("force") === "true")
       case "application/strategic-merge-patch+json":
         if (!kind.isCustom) return change((old, body) => applyStrategicMergePatch(kind.schema, old, body))
         break
@@ -183,7 +183,7 @@ export class ApiResourceHandlers {
       const apiVersion = `meta.k8s.io/${version}`
       return { code: 200, body: { kind: "PartialObjectMetadataList", apiVersion, metadata: result.metadata, items } }
     }
-    return { code: 200, body: buildListBody(kind, result) }
+    return { code: 200, body: buildListResponseBody(kind, result) }
   }
 
   #delete(call: ApiResourceRequest): ApiResourceResponse {
@@ -208,7 +208,7 @@ export class ApiResourceHandlers {
       if (this.#store.get(toObjectStorageKey(item)) !== undefined)
         this.#resources.delete({ ...item, isDryRun: target.isDryRun || options.isDryRun }, {})
     }
-    return { code: 200, body: buildListBody(kind, result) }
+    return { code: 200, body: buildListResponseBody(kind, result) }
   }
 
   #respondToWrite(call: ApiResourceRequest, written: ObjectWriteResult): ApiResourceResponse {

@@ -9,14 +9,14 @@ import { serveNonResourcePath } from "./documents.ts"
 import type { ApiResourceRequest, ApiResourceHandlers } from "./handlers.ts"
 import { negotiateResponseFormat } from "./negotiate.ts"
 import type { JsonObject } from "./object.ts"
-import type { KindRegistry } from "./registry.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
 import { respondJson, respondText, addWarningHeaders } from "./respond.ts"
 import { PageNotFoundError, resolveResourcePath } from "./routes.ts"
 import {
   ApiError,
   badRequestError,
   invalidOptionsError,
-  unsupportedValueCause,
+  unsupportedValueFieldError,
   tooManyRequestsError,
 } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
@@ -24,7 +24,7 @@ import { isWatchQuery, serveWatch } from "./watch.ts"
 
 export interface ApiHttpListenerOptions {
   readonly store: RevisionedObjectStore
-  readonly registry: KindRegistry
+  readonly registry: ResourceKindRegistry
   readonly handlers: ApiResourceHandlers
   readonly chaos: FailureInjectionSettings
   readonly bookmarkIntervalMs: number
@@ -231,7 +231,7 @@ const optionsByMethod: Readonly<Record<string, string>> = {
 function parseDryRun(method: string, query: URLSearchParams): boolean {
   const requested = query.getAll("dryRun").filter((value) => value !== "")
   if (requested.some((value) => value !== "All") && Object.hasOwn(optionsByMethod, method))
-    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValueCause("dryRun", requested, ["All"])])
+    throw invalidOptionsError(optionsByMethod[method] ?? "", [unsupportedValueFieldError("dryRun", requested, ["All"])])
   return requested.length > 0
 }
 

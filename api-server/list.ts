@@ -1,12 +1,12 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { toServedVersion } from "./forms.ts"
-import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { isObject, type JsonObject, type KubeObject, omit, formatNamespacedName } from "./object.ts"
 import { parseFieldSelector, parseLabelSelector, type ObjectPredicate } from "./selectors.ts"
 import {
   badRequestError,
   resourceVersionExpiredError,
-  forbiddenFieldCause,
+  forbiddenFieldError,
   invalidOptionsError,
   resourceVersionTooLargeError,
 } from "./status.ts"
@@ -18,7 +18,7 @@ export interface ObjectListPage {
 }
 
 /** Parses the label and field selectors of a request into a predicate on stored objects. */
-export function parseSelectors(kind: ServedKind, query: URLSearchParams): ObjectPredicate {
+export function parseLabelAndFieldSelectors(kind: ServedResourceKind, query: URLSearchParams): ObjectPredicate {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "")
   const fields = parseFieldSelector(kind, query.get("fieldSelector") ?? "")
   return (object) => labels(object) && fields(object)
@@ -45,11 +45,11 @@ export function parseResourceVersion(query: URLSearchParams): number | undefined
  */
 export function listObjects(
   store: RevisionedObjectStore,
-  kind: ServedKind,
+  kind: ServedResourceKind,
   namespace: string,
   query: URLSearchParams,
 ): ObjectListPage {
-  const matches = parseSelectors(kind, query)
+  const matches = parseLabelAndFieldSelectors(kind, query)
   const hasSelector = (query.get("labelSelector") ?? "") !== "" || (query.get("fieldSelector") ?? "") !== ""
   const limit = parseLimit(query)
   const token = query.get("continue") ?? ""
@@ -84,7 +84,7 @@ export function listObjects(
 }
 
 /** Builds a list response. Items of built-in kinds omit `apiVersion` and `kind`. */
-export function buildListBody(kind: ServedKind, result: ObjectListPage): JsonObject {
+export function buildListResponseBody(kind: ServedResourceKind, result: ObjectListPage): JsonObject {
   const items = kind.isCustom ? result.items : result.items.map((object) => omit(object, "apiVersion", "kind"))
   return { kind: kind.listKind, apiVersion: getApiVersion(kind), metadata: result.metadata, items }
 }
@@ -102,7 +102,7 @@ function parseExactVersion(store: RevisionedObjectStore, query: URLSearchParams)
   const version = parseResourceVersion(query)
   if (version === undefined && query.has("resourceVersionMatch")) {
     const text = "resourceVersionMatch is forbidden unless resourceVersion is provided"
-    throw invalidOptionsError("ListOptions", [forbiddenFieldCause("resourceVersionMatch", text)])
+    throw invalidOptionsError("ListOptions", [forbiddenFieldError("resourceVersionMatch", text)])
   }
   if (version === undefined || version === 0) return undefined
   if (version > store.revision) throw resourceVersionTooLargeError(version, store.revision)

@@ -1,10 +1,10 @@
-import type { ServedKind } from "./kinds/kind.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
 import { validateObjectName } from "./names.ts"
 import { type StatusCause, isObject, type KubeObject, type ObjectMetadata } from "./object.ts"
-import { findTypeError } from "./schema/decode.ts"
+import { findJsonTypeMismatch } from "./schema/decode.ts"
 import { dropZeroValues } from "./schema/prune.ts"
 import { metadataSchema } from "./schema/shape.ts"
-import { invalidValueCause, requiredFieldCause, undecodableBodyError } from "./status.ts"
+import { invalidValueFieldError, requiredFieldError, undecodableBodyError } from "./status.ts"
 
 // Decodes and validates ObjectMeta.
 
@@ -16,7 +16,8 @@ const MAX_ANNOTATION_BYTES = 256 * 1024
  */
 export function decodeMetadata(object: KubeObject): ObjectMetadata {
   const raw: unknown = object.metadata ?? {}
-  const error = findTypeError(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
+  const error =
+    findJsonTypeMismatch(metadataSchema, raw, "ObjectMeta") ?? (isObject(raw) ? findNullEntry(raw) : undefined)
   if (error !== undefined || !isObject(raw))
     throw undecodableBodyError({ kind: object.kind, version: object.apiVersion }, `${error}`)
   const known = Object.entries(raw).filter(([key]) => Object.hasOwn(metadataSchema.properties ?? {}, key))
@@ -45,33 +46,33 @@ const nameText =
   "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
 /** Returns the validation errors of names, labels, annotations and finalizers. */
-export function validateMetadata(kind: ServedKind, metadata: ObjectMetadata): StatusCause[] {
+export function validateMetadata(kind: ServedResourceKind, metadata: ObjectMetadata): StatusCause[] {
   const out: StatusCause[] = []
   const { name = "", generateName = "", labels = {}, annotations = {}, finalizers = [] } = metadata
   const generateNameError = generateName === "" ? undefined : validateObjectName(kind.rules.names, generateName, true)
   if (generateNameError !== undefined)
-    out.push(invalidValueCause("metadata.generateName", generateName, generateNameError))
-  if (name === "") out.push(requiredFieldCause("metadata.name", "name or generateName is required"))
+    out.push(invalidValueFieldError("metadata.generateName", generateName, generateNameError))
+  if (name === "") out.push(requiredFieldError("metadata.name", "name or generateName is required"))
   else if (generateNameError === undefined) {
     const error = validateObjectName(kind.rules.names, name, false)
-    if (error !== undefined) out.push(invalidValueCause("metadata.name", name, error))
+    if (error !== undefined) out.push(invalidValueFieldError("metadata.name", name, error))
   }
   for (const [key, value] of Object.entries(labels)) {
-    if (!isQualified(key)) out.push(invalidValueCause("metadata.labels", key, nameText))
+    if (!isQualified(key)) out.push(invalidValueFieldError("metadata.labels", key, nameText))
     const error = validateMetadataLabelValue(value)
-    if (error !== undefined) out.push(invalidValueCause("metadata.labels", value, error))
+    if (error !== undefined) out.push(invalidValueFieldError("metadata.labels", value, error))
   }
   let bytes = 0
   for (const [key, value] of Object.entries(annotations)) {
     bytes += key.length + Buffer.byteLength(value)
-    if (!isQualified(key.toLowerCase())) out.push(invalidValueCause("metadata.annotations", key, nameText))
+    if (!isQualified(key.toLowerCase())) out.push(invalidValueFieldError("metadata.annotations", key, nameText))
   }
   if (bytes > MAX_ANNOTATION_BYTES) {
     const message = `Too long: may not be more than ${MAX_ANNOTATION_BYTES} bytes`
     out.push({ reason: "FieldValueTooLong", message, field: "metadata.annotations" })
   }
   for (const finalizer of finalizers) {
-    if (!isQualified(finalizer)) out.push(invalidValueCause("metadata.finalizers", finalizer, nameText))
+    if (!isQualified(finalizer)) out.push(invalidValueFieldError("metadata.finalizers", finalizer, nameText))
   }
   return out
 }

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from "node:crypto"
-import type { KindRules } from "./kinds/kind.ts"
+import type { KindApiBehavior } from "./kinds/kind.ts"
 
 // Validates and generates object names (RFC 1123 labels and subdomains, RFC 1035 labels).
 
@@ -26,7 +26,7 @@ const forms = {
 
 /** Returns the error for an invalid name, or undefined. If `isPrefix` is true, the name may end in `-`. */
 export function validateObjectName(
-  nameFormat: KindRules["names"],
+  nameFormat: KindApiBehavior["names"],
   name: string,
   isPrefix: boolean,
 ): string | undefined {
@@ -44,8 +44,8 @@ export function validateObjectName(
 // The characters of generated names. Without vowels and look-alike characters, they cannot spell words.
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
-/** Appends five random characters to `generateName`. The result has at most 63 characters. */
-export function generateName(base: string): string {
+/** Appends five random characters to `appendRandomNameSuffix`. The result has at most 63 characters. */
+export function appendRandomNameSuffix(base: string): string {
   const suffix = [...randomBytes(5)].map((byte) => letters[byte % letters.length]).join("")
   return `${base.slice(0, 58)}${suffix}`
 }

@@ -1,13 +1,13 @@
-import type { ServedKind } from "./kinds/kind.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
 import { getApiVersionPath, openApiInfo } from "./openapi.ts"
-import type { KindRegistry } from "./registry.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
 
 // This file builds a minimal OpenAPI v2 document. It declares only that PATCH supports `dryRun`, because kubectl 1.20 checks this
 // before it runs `kubectl diff`.
 
 /** Encodes the document as gnostic protobuf if the client accepts that, and as JSON otherwise. */
 export function buildOpenApiV2(
-  registry: KindRegistry,
+  registry: ResourceKindRegistry,
   accept: string | undefined,
 ): { readonly type: string; readonly bytes: Uint8Array } {
   if (accept?.includes("protobuf") !== true) {
@@ -30,7 +30,7 @@ export function buildOpenApiV2(
  * Encodes the OpenAPI v2 path entry of a kind as a protobuf NamedPathItem. Field 1 is the URL path, and field 2 is the path item.
  * In the path item, field 8 is the PATCH operation, which has parameters (field 8) and vendor extensions (field 13).
  */
-function encodePathItem(kind: ServedKind): Buffer[] {
+function encodePathItem(kind: ServedResourceKind): Buffer[] {
   const name = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}/{name}`
   // Declare the query parameter `dryRun`. The protobuf messages are nested as ParametersItem > Parameter > NonBodyParameter >
   // QueryParameterSubSchema. In the innermost message, field 2 is the parameter's location and field 4 is its name.

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { OpenApiSchema } from "./definition.ts"
-import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
-import type { KindRegistry } from "./registry.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
 
 // This file builds only the parts of the OpenAPI documents that kubectl reads: the `fieldValidation` parameter of PATCH, and the
 // schemas for `kubectl explain`. Patch merge keys are omitted, because kubectl has them built in.
@@ -11,12 +11,12 @@ import type { KindRegistry } from "./registry.ts"
 export const openApiInfo = { title: "Kubernetes", version: "v1.36.2" }
 
 /** Returns the path of a kind's API version, such as `apis/apps/v1`. */
-export function getApiVersionPath(kind: ServedKind): string {
+export function getApiVersionPath(kind: ServedResourceKind): string {
   return kind.group === "" ? `api/${kind.version}` : `apis/${kind.group}/${kind.version}`
 }
 
 /** Builds `/openapi/v3`, which lists the document of each API version with its hash. */
-export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
+export function buildOpenApiIndex(registry: ResourceKindRegistry): JsonObject {
   const paths = [...new Set(registry.kinds.map(getApiVersionPath))]
   return {
     paths: Object.fromEntries(
@@ -33,7 +33,7 @@ export function buildOpenApiIndex(registry: KindRegistry): JsonObject {
  * Builds the OpenAPI v3 document for an API path such as `["apis", "metallb.io", "v1beta1"]`. Returns undefined if the server
  * does not serve that API version.
  */
-export function buildOpenApiDocument(registry: KindRegistry, path: readonly string[]): JsonObject | undefined {
+export function buildOpenApiDocument(registry: ResourceKindRegistry, path: readonly string[]): JsonObject | undefined {
   const wanted = path.join("/")
   const kinds = registry.kinds.filter((kind) => getApiVersionPath(kind) === wanted)
   if (kinds.length === 0) return undefined
@@ -46,16 +46,16 @@ export function buildOpenApiDocument(registry: KindRegistry, path: readonly stri
 }
 
 /** Returns a schema name, such as `io.metallb.v1beta1.IPAddressPool`. */
-function getSchemaName(kind: ServedKind): string {
+function getSchemaName(kind: ServedResourceKind): string {
   const group = kind.group === "" ? "io.k8s.api.core" : kind.group.split(".").reverse().join(".")
   return `${group}.${kind.version}.${kind.kind}`
 }
 
-function toGroupVersionKind(kind: ServedKind): JsonObject {
+function toGroupVersionKind(kind: ServedResourceKind): JsonObject {
   return { group: kind.group, version: kind.version, kind: kind.kind }
 }
 
-function buildOperations(kind: ServedKind): [string, JsonObject][] {
+function buildOperations(kind: ServedResourceKind): [string, JsonObject][] {
   const base = `/${getApiVersionPath(kind)}${kind.isNamespaced ? "/namespaces/{namespace}" : ""}/${kind.resource}`
   const toQueryParameter = (name: string) => ({ name, in: "query", schema: { type: "string", uniqueItems: true } })
   const parameters = ["dryRun", "fieldManager", "fieldValidation"].map(toQueryParameter)
@@ -81,7 +81,7 @@ function buildOperations(kind: ServedKind): [string, JsonObject][] {
   ]
 }
 
-function buildSchema(kind: ServedKind): JsonObject {
+function buildSchema(kind: ServedResourceKind): JsonObject {
   const schema = kind.schema ?? openSchema
   return {
     ...withoutPatchExtensions(schema),

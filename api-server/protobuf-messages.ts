@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 
-export interface ProtobufField {
+export interface ProtobufFieldSchema {
   /**
    * The JSON name of the protobuf field. It is empty if the field is a message whose fields appear directly in the parent object.
    */
@@ -11,12 +11,12 @@ export interface ProtobufField {
   /** True if the field is omitted from JSON when it is empty. */
   readonly isOptional: boolean
 }
-export type ProtobufMessage = ReadonlyMap<number, ProtobufField>
+export type ProtobufMessageSchema = ReadonlyMap<number, ProtobufFieldSchema>
 
 interface Messages {
   /** The names of the protobuf message types, keyed by API version and kind, such as `apps/v1 Deployment`. */
   readonly kinds: ReadonlyMap<string, string>
-  readonly fields: ReadonlyMap<string, ProtobufMessage>
+  readonly fields: ReadonlyMap<string, ProtobufMessageSchema>
 }
 
 let cached: Messages | undefined
@@ -25,7 +25,7 @@ let cached: Messages | undefined
  * Returns the protobuf field numbers of the built-in kinds. `protobuf-messages.txt` was generated from Kubernetes' Go
  * types.
  */
-export function loadProtobufMessages(): Messages {
+export function loadProtobufMessageSchemas(): Messages {
   cached ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
   return cached
 }
@@ -48,7 +48,7 @@ function parse(text: string): Messages {
   }
 }
 
-function parseField(text: string): [number, ProtobufField] {
+function parseField(text: string): [number, ProtobufFieldSchema] {
   const [number, name = "", type = ""] = text.split(" ")
   return [
     Number(number),

@@ -1,6 +1,6 @@
 import { badRequestError, unsupportedMediaTypeError } from "./status.ts"
 import { type JsonObject, setOwnProperty } from "./object.ts"
-import { type ProtobufMessage, loadProtobufMessages } from "./protobuf-messages.ts"
+import { type ProtobufMessageSchema, loadProtobufMessageSchemas } from "./protobuf-messages.ts"
 
 // This file decodes Kubernetes' protobuf encoding, which kubectl sends for commands such as `create namespace`. A body is the
 // prefix `k8s\0` followed by a runtime.Unknown message. In that message, field 1 has the apiVersion and kind, and field 2 has the
@@ -12,13 +12,13 @@ const MAGIC = Buffer.from("k8s\0")
  * Decodes a protobuf body to JSON.
  * @throws {ApiError} 400 if it is malformed, or 415 for an unknown kind.
  */
-export function decodeProtobuf(bytes: Buffer): JsonObject {
+export function decodeKubernetesProtobuf(bytes: Buffer): JsonObject {
   if (!bytes.subarray(0, 4).equals(MAGIC)) throw badRequestError("the body is not in Kubernetes' protobuf encoding")
   const envelope = readFields(bytes.subarray(4))
   const typeMeta = readFields(envelope.get(1))
   const apiVersion = decodeText(typeMeta.get(1))
   const kind = decodeText(typeMeta.get(2))
-  const { kinds, fields } = loadProtobufMessages()
+  const { kinds, fields } = loadProtobufMessageSchemas()
   // Clients send DeleteOptions with varying API versions.
   const name = kind === "DeleteOptions" ? "meta/v1.DeleteOptions" : (kinds.get(`${apiVersion} ${kind}`) ?? "")
   const message = fields.get(name)
@@ -83,7 +83,7 @@ const readFields = (bytes: WireValue): ReadonlyMap<number, WireValue> =>
 const decodeText = (bytes: WireValue): string =>
   bytes instanceof Uint8Array ? Buffer.from(bytes).toString("utf8") : ""
 
-function decodeMessage(message: ProtobufMessage, bytes: WireValue, depth: number): JsonObject {
+function decodeMessage(message: ProtobufMessageSchema, bytes: WireValue, depth: number): JsonObject {
   if (depth > 20) throw badRequestError("protobuf: messages are nested too deep")
   const result: JsonObject = {}
   for (const { number, value } of iterateFields(bytes)) {
@@ -139,7 +139,7 @@ function decodeValue(type: string, value: bigint | Uint8Array, depth: number): u
     case "raw":
       return parseEmbeddedJson(decodeWrappedText(value))
     default: {
-      const message = loadProtobufMessages().fields.get(type)
+      const message = loadProtobufMessageSchemas().fields.get(type)
       if (message === undefined) throw badRequestError("protobuf: a field has the wrong wire type")
       return decodeMessage(message, value, depth + 1)
     }

@@ -1,25 +1,25 @@
 import type { ServedCrd } from "./definition.ts"
-import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
+import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
 import type { JsonObject } from "./object.ts"
 import { type ApiVersionConverter, createKindsFromCrd } from "./kinds/custom.ts"
 
 /** The resource kinds that the embedded API server currently serves: the built-in kinds, and those of each registered CRD. */
-export class KindRegistry {
-  readonly #builtin: readonly ServedKind[]
-  readonly #custom = new Map<string, readonly ServedKind[]>()
+export class ResourceKindRegistry {
+  readonly #builtin: readonly ServedResourceKind[]
+  readonly #custom = new Map<string, readonly ServedResourceKind[]>()
   readonly #conversions: Readonly<Record<string, ApiVersionConverter>>
-  #byPath = new Map<string, ServedKind>()
-  #kinds: readonly ServedKind[] = []
+  #byPath = new Map<string, ServedResourceKind>()
+  #kinds: readonly ServedResourceKind[] = []
   #openApi: JsonObject | undefined
 
   /** Creates the registry. `conversions` is keyed by CRD name, such as `bgppeers.metallb.io`. */
-  constructor(builtin: readonly ServedKind[], conversions: Readonly<Record<string, ApiVersionConverter>>) {
+  constructor(builtin: readonly ServedResourceKind[], conversions: Readonly<Record<string, ApiVersionConverter>>) {
     this.#builtin = builtin
     this.#conversions = conversions
     this.#index()
   }
 
-  get kinds(): readonly ServedKind[] {
+  get kinds(): readonly ServedResourceKind[] {
     return this.#kinds
   }
 
@@ -29,15 +29,15 @@ export class KindRegistry {
     return this.#openApi
   }
 
-  find(group: string, version: string, resource: string): ServedKind | undefined {
+  find(group: string, version: string, resource: string): ServedResourceKind | undefined {
     return this.#byPath.get(`${group}/${version}/${resource}`)
   }
 
-  findByKind(apiVersion: string, kind: string): ServedKind | undefined {
+  findByKind(apiVersion: string, kind: string): ServedResourceKind | undefined {
     return this.kinds.find((row) => row.kind === kind && getApiVersion(row) === apiVersion)
   }
 
-  define(definition: ServedCrd): readonly ServedKind[] {
+  define(definition: ServedCrd): readonly ServedResourceKind[] {
     const name = `${definition.spec.names.plural}.${definition.spec.group}`
     const kinds = createKindsFromCrd(definition, this.#conversions[name])
     this.#custom.set(name, kinds)
@@ -45,7 +45,7 @@ export class KindRegistry {
     return kinds
   }
 
-  remove(name: string): readonly ServedKind[] {
+  remove(name: string): readonly ServedResourceKind[] {
     const kinds = this.#custom.get(name) ?? []
     this.#custom.delete(name)
     this.#index()

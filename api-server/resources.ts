@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto"
 import { validateObject, decodeRequestObject, pruneAndDefaultObject } from "./admission.ts"
-import { type DeleteOptions, ObjectDeleter } from "./deletion.ts"
-import { serverSideApply, updateManagedFields, type FieldManagerWrite } from "./fields/managers.ts"
+import { type DeleteOptions, CascadingObjectDeleter } from "./deletion.ts"
+import { serverSideApply, updateManagedFields, type ManagedFieldsWriteContext } from "./fields/managers.ts"
 import {
   bumpGeneration,
   toStorageVersion,
@@ -10,9 +10,9 @@ import {
   isNoOpUpdate,
   withManagedFields,
 } from "./forms.ts"
-import { getApiVersion, type ServedKind } from "./kinds/kind.ts"
+import { getApiVersion, type ServedResourceKind } from "./kinds/kind.ts"
 import { copyImmutableMetadata } from "./metadata.ts"
-import { generateName } from "./names.ts"
+import { appendRandomNameSuffix } from "./names.ts"
 import {
   getAtPath,
   cloneJson,
@@ -29,17 +29,17 @@ import {
   forbiddenError,
   invalidObjectError,
   invalidOptionsError,
-  invalidValueCause,
+  invalidValueFieldError,
   objectModifiedMessage,
   notFoundError,
-  requiredFieldCause,
+  requiredFieldError,
   undecodableBodyError,
 } from "./status.ts"
 import type { RevisionedObjectStore } from "./store.ts"
 
 /** The resource, namespace, name and subresource that an API request addresses. */
 export interface ApiRequestTarget {
-  readonly kind: ServedKind
+  readonly kind: ServedResourceKind
   readonly namespace: string
   readonly name: string
   readonly subresource: string
@@ -50,7 +50,7 @@ export interface ApiRequestTarget {
   readonly warnings: string[]
 }
 
-export type ObjectMutation = (old: KubeObject) => KubeObject
+export type ObjectUpdateFunction = (old: KubeObject) => KubeObject
 
 export interface ObjectWriteResult {
   readonly object: KubeObject
@@ -62,14 +62,14 @@ export interface ObjectWriteResult {
  * requests cannot interleave.
  */
 export class ValidatingObjectStore {
-  readonly deletion: ObjectDeleter
+  readonly deletion: CascadingObjectDeleter
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number
 
   constructor(store: RevisionedObjectStore, nowMs: () => number) {
     this.#store = store
     this.#nowMs = nowMs
-    this.deletion = new ObjectDeleter(store, nowMs)
+    this.deletion = new CascadingObjectDeleter(store, nowMs)
   }
 
   get(target: ApiRequestTarget): KubeObject {
@@ -91,7 +91,7 @@ export class ValidatingObjectStore {
   /** Replaces or patches an object. `change` gets a copy of the current object in the request's version. */
   update(
     target: ApiRequestTarget,
-    change: ObjectMutation,
+    change: ObjectUpdateFunction,
     options: { readonly isReplace: boolean },
   ): ObjectWriteResult {
     const { kind } = target
@@ -114,7 +114,7 @@ export class ValidatingObjectStore {
   apply(target: ApiRequestTarget, body: unknown, shouldForce: boolean): ObjectWriteResult {
     const { kind } = target
     if (target.manager === "") {
-      throw invalidOptionsError("PatchOptions", [requiredFieldCause("fieldManager", "is required for apply patch")])
+      throw invalidOptionsError("PatchOptions", [requiredFieldError("fieldManager", "is required for apply patch")])
     }
     const decoded = decodeRequestObject(kind, body)
     if (getAtPath(decoded, "metadata", "managedFields") !== undefined)
@@ -217,14 +217,14 @@ export class ValidatingObjectStore {
     }
     this.#matchUrl(target, object)
     if (metadata.uid !== undefined && metadata.uid !== old.metadata.uid) {
-      const fixed = invalidValueCause("metadata.uid", metadata.uid, "field is immutable")
+      const fixed = invalidValueFieldError("metadata.uid", metadata.uid, "field is immutable")
       if (!isReplace) throw invalidObjectError(kind, name, [fixed, fixed])
       const message = `Precondition failed: UID in precondition: ${metadata.uid}, UID in object meta: ${old.metadata.uid}`
       throw conflictError(kind, name, message)
     }
     if (metadata.resourceVersion === undefined) {
       if (isReplace && kind.rules.needsResourceVersion === true) {
-        const cause = invalidValueCause("metadata.resourceVersion", 0, "must be specified for an update")
+        const cause = invalidValueFieldError("metadata.resourceVersion", 0, "must be specified for an update")
         throw invalidObjectError(kind, name, [cause], "resource")
       }
     } else if (metadata.resourceVersion !== old.metadata.resourceVersion)
@@ -283,11 +283,11 @@ export class ValidatingObjectStore {
     }
     const { kind } = target
     const text = `strict decoding error: ${texts.join(", ")}`
-    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValueCause("patch", "", text)])
+    if (patched !== undefined) throw invalidObjectError(kind, target.name, [invalidValueFieldError("patch", "", text)])
     throw undecodableBodyError(kind, text)
   }
 
-  #describeWrite(target: ApiRequestTarget): FieldManagerWrite {
+  #describeWrite(target: ApiRequestTarget): ManagedFieldsWriteContext {
     const { kind, subresource } = target
     const other = kind.isCustom ? ["spec", "metadata"] : ["spec"]
     return {
@@ -302,14 +302,14 @@ export class ValidatingObjectStore {
 
   /** Generates a name, and retries a few times if it is taken. */
   #generateFreeName(target: ApiRequestTarget, base: string): string {
-    let name = generateName(base)
+    let name = appendRandomNameSuffix(base)
     for (let i = 0; i < 7 && this.#store.get(toObjectStorageKey({ ...target, name })) !== undefined; i++)
-      name = generateName(base)
+      name = appendRandomNameSuffix(base)
     return name
   }
 }
 
-function createEmptyObject(kind: ServedKind): KubeObject {
+function createEmptyObject(kind: ServedResourceKind): KubeObject {
   return { ...cloneJson(kind.empty), apiVersion: getApiVersion(kind), kind: kind.kind, metadata: {} }
 }
 

@@ -17,15 +17,15 @@ function toHeaderText(text: string): string {
 export function respondJson(response: ServerResponse, code: number, body: JsonObject): void {
   const text = stringifyLosslessJson(body)
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "application/json")
-  finishResponse(response, code, text)
+  sendResponseBody(response, code, text)
 }
 
 export function respondText(response: ServerResponse, code: number, text: string): void {
   if (!response.hasHeader("content-type")) response.setHeader("content-type", "text/plain; charset=utf-8")
-  finishResponse(response, code, text)
+  sendResponseBody(response, code, text)
 }
 
-export function finishResponse(response: ServerResponse, statusCode: number, body: string | Uint8Array): void {
+export function sendResponseBody(response: ServerResponse, statusCode: number, body: string | Uint8Array): void {
   if (!response.hasHeader("cache-control")) response.setHeader("cache-control", "no-cache, private")
   response.statusCode = statusCode
   response.setHeader("content-length", Buffer.byteLength(body))

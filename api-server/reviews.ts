@@ -1,7 +1,7 @@
 import { getAtPath, isObject, type JsonObject } from "./object.ts"
 
 /** Responds to authentication and authorization reviews. Every action is allowed. Returns undefined for other resources. */
-export function handleAuthReview(resource: string, body: JsonObject): JsonObject | undefined {
+export function answerAuthReviewAsAllowed(resource: string, body: JsonObject): JsonObject | undefined {
   const metadata = isObject(body["metadata"]) ? body["metadata"] : {}
   const respond = (status: JsonObject) => ({ ...body, metadata: { creationTimestamp: null, ...metadata }, status })
   switch (resource) {

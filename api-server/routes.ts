@@ -1,10 +1,10 @@
-import type { ServedKind } from "./kinds/kind.ts"
-import type { KindRegistry } from "./registry.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
+import type { ResourceKindRegistry } from "./registry.ts"
 import { ApiError, methodNotAllowedError } from "./status.ts"
 import { servedSubresources } from "./subresources.ts"
 
 export interface ResourcePath {
-  readonly kind: ServedKind
+  readonly kind: ServedResourceKind
   readonly namespace: string
   /** The object's name. Empty for a request on the collection. */
   readonly name: string
@@ -19,7 +19,7 @@ export class PageNotFoundError extends Error {}
  * @throws {PageNotFoundError} for an unknown path.
  * @throws {ApiError} for an unknown or unsupported resource of a known group.
  */
-export function resolveResourcePath(registry: KindRegistry, path: readonly string[]): ResourcePath {
+export function resolveResourcePath(registry: ResourceKindRegistry, path: readonly string[]): ResourcePath {
   const isCore = path[0] === "api"
   const [group, version, rest] = isCore
     ? ["", path[1] ?? "", path.slice(2)]

@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { unlink } from "node:fs/promises"
 import { type FailureInjectionSettings, createFailureInjectionSettings } from "./chaos.ts"
 import type { ServedCrd } from "./definition.ts"
-import { ExpiredEventDeleter } from "./expiry.ts"
+import { ExpiredKubernetesEventDeleter } from "./expiry.ts"
 import { ApiResourceHandlers } from "./handlers.ts"
 import { ApiHttpListener } from "./http.ts"
 import { ClusterIpAndNodePortAllocator } from "./kinds/allocator.ts"
@@ -10,7 +10,7 @@ import { createBuiltinKinds } from "./kinds/builtin.ts"
 import type { ApiVersionConverter } from "./kinds/custom.ts"
 import { validateCrd } from "./kinds/definition-validation.ts"
 import { cloneJson, type JsonObject, type KubeObject } from "./object.ts"
-import { KindRegistry } from "./registry.ts"
+import { ResourceKindRegistry } from "./registry.ts"
 import { toServedVersion } from "./forms.ts"
 import { toObjectStorageKey, ValidatingObjectStore, type ApiRequestTarget } from "./resources.ts"
 import { ApiError } from "./status.ts"
@@ -95,10 +95,10 @@ export async function startEmbeddedApiServer(options: EmbeddedApiServerOptions):
   })
   const networks = options.serviceCidrs ?? ["10.96.0.0/16"]
   const allocator = new ClusterIpAndNodePortAllocator(networks, options.nodePorts ?? [30_000, 32_767])
-  const registry = new KindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
+  const registry = new ResourceKindRegistry(createBuiltinKinds(allocator), options.conversions ?? {})
   const resources = new ValidatingObjectStore(store, nowMs)
 
-  const expiry = new ExpiredEventDeleter(store, nowMs, {
+  const expiry = new ExpiredKubernetesEventDeleter(store, nowMs, {
     seconds: options.eventSeconds ?? 3600,
     count: options.maxEvents ?? 10_000,
   })
@@ -224,7 +224,7 @@ function toDefinitionObject(definition: ServedCrd): JsonObject {
 }
 
 function createDirectClient(
-  registry: KindRegistry,
+  registry: ResourceKindRegistry,
   resources: ValidatingObjectStore,
   store: RevisionedObjectStore,
 ): InProcessApiClient {

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import type { ServedKind } from "./kinds/kind.ts"
+import type { ServedResourceKind } from "./kinds/kind.ts"
 import { type StatusCause, type JsonObject, formatJsonValue } from "./object.ts"
 
 /**
@@ -34,12 +34,12 @@ export class ApiError extends Error {
 }
 
 /** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
-export function formatResourceName(kind: ServedKind): string {
+export function formatResourceName(kind: ServedResourceKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
 /** Builds the `details` of a Status about one object. */
-export const buildStatusDetails = (kind: ServedKind, name: string, extraFields: JsonObject = {}): JsonObject =>
+export const buildStatusDetails = (kind: ServedResourceKind, name: string, extraFields: JsonObject = {}): JsonObject =>
   omitUndefined({ name, group: kind.group || undefined, kind: kind.resource, ...extraFields })
 
 export function badRequestError(message: string): ApiError {
@@ -48,23 +48,23 @@ export function badRequestError(message: string): ApiError {
 
 /** Creates the 400 error for a body that cannot be decoded as this kind. */
 export function undecodableBodyError(
-  { kind, version }: Pick<ServedKind, "kind" | "version">,
+  { kind, version }: Pick<ServedResourceKind, "kind" | "version">,
   reason: string,
 ): ApiError {
   return badRequestError(`${kind} in version "${version}" cannot be handled as a ${kind}: ${reason}`)
 }
 
-export function notFoundError(kind: ServedKind, name: string): ApiError {
+export function notFoundError(kind: ServedResourceKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" not found`
   return new ApiError(404, "NotFound", message, buildStatusDetails(kind, name))
 }
 
-export function alreadyExistsError(kind: ServedKind, name: string): ApiError {
+export function alreadyExistsError(kind: ServedResourceKind, name: string): ApiError {
   const message = `${formatResourceName(kind)} "${name}" already exists`
   return new ApiError(409, "AlreadyExists", message, buildStatusDetails(kind, name))
 }
 
-export function conflictError(kind: ServedKind, name: string, reason: string): ApiError {
+export function conflictError(kind: ServedResourceKind, name: string, reason: string): ApiError {
   const message = `Operation cannot be fulfilled on ${formatResourceName(kind)} "${name}": ${reason}`
   return new ApiError(409, "Conflict", message, buildStatusDetails(kind, name))
 }
@@ -73,7 +73,7 @@ export const objectModifiedMessage =
   "the object has been modified; please apply your changes to the latest version and try again"
 
 export function forbiddenError(
-  kind: ServedKind,
+  kind: ServedResourceKind,
   name: string,
   reason: string,
   causes?: readonly StatusCause[],
@@ -87,7 +87,7 @@ export function forbiddenError(
  * name.
  */
 export function invalidObjectError(
-  kind: ServedKind,
+  kind: ServedResourceKind,
   name: string,
   causes: readonly StatusCause[],
   identifyBy: "kind" | "resource" = "kind",
@@ -143,36 +143,40 @@ export function resourceVersionTooLargeError(requested: number, current: number)
   })
 }
 
-export const requiredFieldCause = (field: string, detail = ""): StatusCause => ({
+export const requiredFieldError = (field: string, detail = ""): StatusCause => ({
   reason: "FieldValueRequired",
   message: detail === "" ? "Required value" : `Required value: ${detail}`,
   field,
 })
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
-export function formatErrorValue(value: unknown): string {
+export function formatInvalidFieldValue(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : formatJsonValue(value)
 }
 
-export const invalidValueCause = (field: string, value: unknown, detail: string): StatusCause => ({
+export const invalidValueFieldError = (field: string, value: unknown, detail: string): StatusCause => ({
   reason: "FieldValueInvalid",
-  message: `Invalid value: ${formatErrorValue(value)}: ${detail}`,
+  message: `Invalid value: ${formatInvalidFieldValue(value)}: ${detail}`,
   field,
 })
 
-export const unsupportedValueCause = (field: string, value: unknown, allowed: readonly unknown[]): StatusCause => ({
+export const unsupportedValueFieldError = (
+  field: string,
+  value: unknown,
+  allowed: readonly unknown[],
+): StatusCause => ({
   reason: "FieldValueNotSupported",
-  message: `Unsupported value: ${formatErrorValue(value)}: supported values: ${allowed.map(formatErrorValue).join(", ")}`,
+  message: `Unsupported value: ${formatInvalidFieldValue(value)}: supported values: ${allowed.map(formatInvalidFieldValue).join(", ")}`,
   field,
 })
 
-export const duplicateValueCause = (field: string, value: unknown): StatusCause => ({
+export const duplicateValueFieldError = (field: string, value: unknown): StatusCause => ({
   reason: "FieldValueDuplicate",
-  message: `Duplicate value: ${formatErrorValue(value)}`,
+  message: `Duplicate value: ${formatInvalidFieldValue(value)}`,
   field,
 })
 
-export const forbiddenFieldCause = (field: string, detail: string): StatusCause => ({
+export const forbiddenFieldError = (field: string, detail: string): StatusCause => ({
   reason: "FieldValueForbidden",
   message: `Forbidden: ${detail}`,
   field,

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ObjectChangeEvent } from "./history.ts"
-import { type ServedKind, getApiVersion } from "./kinds/kind.ts"
-import { parseSelectors, parseResourceVersion } from "./list.ts"
+import { type ServedResourceKind, getApiVersion } from "./kinds/kind.ts"
+import { parseLabelAndFieldSelectors, parseResourceVersion } from "./list.ts"
 import type { JsonObject, KubeObject } from "./object.ts"
 import { toServedVersion } from "./forms.ts"
 import type { ObjectPredicate } from "./selectors.ts"
@@ -17,9 +17,9 @@ export interface WatchEventSink {
 /** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
 export type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
-export interface WatchOptions {
+export interface ServeWatchOptions {
   readonly store: RevisionedObjectStore
-  readonly kind: ServedKind
+  readonly kind: ServedResourceKind
   readonly namespace: string
   readonly query: URLSearchParams
   readonly render: WatchObjectRenderer
@@ -31,9 +31,9 @@ export interface WatchOptions {
  * Starts a watch and returns a function that stops it.
  * @throws {ApiError} for an invalid request, before any event is sent.
  */
-export function serveWatch(options: WatchOptions): () => void {
+export function serveWatch(options: ServeWatchOptions): () => void {
   const { store, kind, namespace, query, sink } = options
-  const matches = parseSelectors(kind, query)
+  const matches = parseLabelAndFieldSelectors(kind, query)
   const from = parseResourceVersion(query)
   const allowsBookmarks = isTrue(query.get("allowWatchBookmarks"))
   const shouldSendInitialEvents = isTrue(query.get("sendInitialEvents"))
@@ -100,7 +100,7 @@ export function serveWatch(options: WatchOptions): () => void {
  */
 function relay(
   event: ObjectChangeEvent,
-  kind: ServedKind,
+  kind: ServedResourceKind,
   namespace: string,
   matches: ObjectPredicate,
   send: (type: string, object: KubeObject) => void,

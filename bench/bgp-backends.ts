@@ -12,7 +12,7 @@ import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { buildFrrConfiguration } from "../actors/frr/neighbours.ts"
-import type { DesiredPeer } from "../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../actors/session/messages.ts"
 import { startEmbeddedApiServer } from "../api-server/index.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../kubernetes/client/load.ts"
@@ -36,7 +36,7 @@ const others = all.filter((prefix) => prefix !== one)
 
 interface Backend {
   readonly name: string
-  readonly want: (peer: DesiredPeer) => void
+  readonly want: (peer: DesiredBgpPeer) => void
   readonly stop: () => Promise<void>
 }
 

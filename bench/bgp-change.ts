@@ -7,8 +7,8 @@
 //
 // It also measures the diff and the encoding alone, without the thread.
 import { setTimeout as sleep } from "node:timers/promises"
-import type { DesiredPeer, RouteGroup } from "../actors/session/messages.ts"
-import { diffRibOut, buildBgpUpdates, type RibOutContext } from "../protocols/bgp/rib-out.ts"
+import type { DesiredBgpPeer, RouteGroup } from "../actors/session/messages.ts"
+import { diffRibOut, buildBgpUpdates, type OutgoingUpdateParameters } from "../protocols/bgp/rib-out.ts"
 import type { Ip } from "../protocols/ip.ts"
 import { startSpeaker, until } from "../test/support/session/system.ts"
 import { prefixes } from "./bgp/prefixes.ts"
@@ -35,7 +35,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
   const speaker = startSpeaker({ thread: true })
   const tookMs: number[] = []
   const session = { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90 }
-  const desired = (one: RouteGroup): DesiredPeer => ({ name: "sink", session, routes: [one] })
+  const desired = (one: RouteGroup): DesiredBgpPeer => ({ name: "sink", session, routes: [one] })
   try {
     speaker.want(desired(group(routes)))
     await until("all routes", () => speaker.session("sink")?.prefixesSent === count)
@@ -59,7 +59,7 @@ async function onTheWire(): Promise<{ readonly tookMs: number[]; readonly octets
 }
 
 function alone(): number[] {
-  const context: RibOutContext = {
+  const context: OutgoingUpdateParameters = {
     myASN: 64512,
     peerASN: 64513,
     fourOctet: true,

@@ -18,7 +18,7 @@ import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../kubernetes/client/load.ts"
 import { type EmbeddedApiServer, startEmbeddedApiServer } from "../api-server/index.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
-import { createRealEnvironment } from "../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { exitWithUsageError, parseBenchOptions } from "./support/arguments.ts"
 
@@ -194,7 +194,7 @@ async function start(kubeconfig: string) {
   const cluster = await loadApiServerClient({ kubeconfig })
   if (!cluster.ok) throw new Error(cluster.error)
   const api = createClusterApi(cluster.value, { namespace, log })
-  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   const delay = monitorEventLoopDelay({ resolution: 1 })
   delay.enable()

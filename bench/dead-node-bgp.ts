@@ -5,8 +5,8 @@
 //
 //     node bin/with-node.mjs bench/dead-node-bgp.ts [--runs 3] [--seconds 60] [--peer default,hold-3s,bfd-300ms,bfd-50ms]
 import * as actions from "../lab/actions.ts"
-import { systemNamespace } from "../lab/objects.ts"
-import { defineBirdProgram } from "../lab/router.ts"
+import { labInstallNamespace } from "../lab/objects.ts"
+import { prepareBirdRouterCommand } from "../lab/router.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
 import { createDemoService, installTroupe } from "../dev-cluster/troupe.ts"
 import { lose, restore } from "./dead-node/loss.ts"
@@ -25,14 +25,14 @@ const results = new Results()
 
 async function setPeer(cluster: DevCluster, peer: string): Promise<void> {
   const { holdTime, bfdMs } = settings[peer] ?? {}
-  const inSystem = (name: string) => ({ name, namespace: systemNamespace })
+  const inSystem = (name: string) => ({ name, namespace: labInstallNamespace })
   if (bfdMs !== undefined) {
     const spec = { receiveInterval: bfdMs, transmitInterval: bfdMs }
     await cluster.apply([{ apiVersion: "metallb.io/v1beta1", kind: "BFDProfile", metadata: inSystem("fast"), spec }])
     await cluster.processes.kill("router")
-    cluster.processes.start(defineBirdProgram(cluster.layout, bfdMs))
+    cluster.processes.start(prepareBirdRouterCommand(cluster.layout, bfdMs))
   }
-  const theRouter = ["--namespace", systemNamespace, "bgppeer", "router"]
+  const theRouter = ["--namespace", labInstallNamespace, "bgppeer", "router"]
   const before = JSON.parse(await cluster.kubectl(["get", ...theRouter, "--output=jsonpath={.spec}"])) as object
   // `enableGracefulRestart` cannot be changed in an existing BGPPeer.
   await cluster.kubectl(["delete", ...theRouter])

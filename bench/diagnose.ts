@@ -7,7 +7,7 @@ import { runIpBatch, runProgram } from "../lab/run.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildLayer2Pool, buildService } from "../lab/objects.ts"
+import { buildLayer2Pool, buildLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -21,7 +21,7 @@ async function fill(lab: Lab): Promise<void> {
   for (const [i, { namespace }] of lab.layout.nodes.entries())
     await runIpBatch(namespace, [`route add local ${range} dev lo`, `addr add 10.20.255.${i + 1}/16 dev eth0`])
   for (const object of buildLayer2Pool("many", [range])) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`many-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`many-${i}`))
   await pollUntil("an address for every Service", 120_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services

@@ -16,10 +16,10 @@ import os from "node:os"
 import { setTimeout } from "node:timers/promises"
 import { uniformInt } from "pure-rand/distribution/uniformInt"
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus"
-import { systemNamespace } from "../lab/objects.ts"
+import { labInstallNamespace } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { withParentDeathSignal } from "../dev-cluster/process.ts"
+import { wrapCommandToDieWithParent } from "../dev-cluster/process.ts"
 import { type HttpPollingClient, startHttpPollingClient } from "../dev-cluster/polling-client.ts"
 import { installTroupe } from "../dev-cluster/troupe.ts"
 import {
@@ -60,7 +60,7 @@ function chanceOf(seed: number): SeededChoices {
 
 /** Prints the latest logs and Events of controllers, speakers and Kubernetes, to explain a false fence. */
 async function explain(cluster: DevCluster): Promise<void> {
-  const inSystem = ["--namespace", systemNamespace]
+  const inSystem = ["--namespace", labInstallNamespace]
   const logs = ["--selector=app.kubernetes.io/name", "--all-containers", "--prefix", "--max-log-requests=50"]
   for (const query of [
     ["get", "events", "--sort-by=.lastTimestamp"],
@@ -110,7 +110,7 @@ async function disturbAll(cluster: DevCluster): Promise<void> {
   const fencedPods = watchFencedPods(cluster)
   const ip = await addWeb(cluster)
   for (let i = 0; i < options.busy; i++)
-    cluster.processes.start({ name: `busy-${i}`, ...withParentDeathSignal("sh", ["-c", "while :; do :; done"]) })
+    cluster.processes.start({ name: `busy-${i}`, ...wrapCommandToDieWithParent("sh", ["-c", "while :; do :; done"]) })
   const client = startHttpPollingClient(cluster.layout.client.namespace, ip)
   const chance = chanceOf(options.seed)
   console.log(`seed ${options.seed}, for ${options.minutes} minutes`)

@@ -4,7 +4,7 @@
 import { setTimeout } from "node:timers/promises"
 import { requestDrain } from "../admin/connect/debug-client.ts"
 import {
-  addService,
+  createLabService,
   applyLabPoolsAndPeer,
   waitForArpReply,
   waitForBgpRoute,
@@ -14,7 +14,7 @@ import { checkLabPrerequisites } from "../lab/lock.ts"
 import { getLabNode, type Lab, startLab } from "../lab/lab.ts"
 import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildNode as nodeObject } from "../lab/objects.ts"
+import { buildNodeManifest as nodeObject } from "../lab/objects.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
 import { probe } from "../test/support/lab/arp-watch.ts"
@@ -107,7 +107,7 @@ await checkLabPrerequisites()
 const lab = await startLab(createLabLayout(values.name, values.nodes), { report: () => undefined })
 try {
   await applyLabPoolsAndPeer(lab)
-  const [ip, routed] = [await addService(lab, "web"), await addService(lab, "routed", "routed")]
+  const [ip, routed] = [await createLabService(lab, "web"), await createLabService(lab, "routed", "routed")]
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const all = lab.layout.nodes.map(({ name }) => name)

@@ -13,7 +13,7 @@ import * as actions from "../lab/actions.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, getLabNode, startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
-import { systemNamespace } from "../lab/objects.ts"
+import { labInstallNamespace } from "../lab/objects.ts"
 import { buildTroupeCommand } from "../lab/processes.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
@@ -89,7 +89,7 @@ async function speakerUnderAttack(key: "with" | "without"): Promise<void> {
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4, ipv6 } = await actions.addDualStackService(lab, "web")
+    const { ipv4, ipv6 } = await actions.createDualStackLabService(lab, "web")
     const leader = await actions.waitForArpReply(lab, ipv4)
     const { address } = getLabNode(lab.layout, leader)
     const names = lab.layout.nodes.map(({ name }) => name)
@@ -116,7 +116,7 @@ async function controllerUnderAttack(lab: Lab): Promise<void> {
   const name = "attacked-controller"
   const flags = [
     `--kubeconfig=${getKubeconfigPath(lab.layout)}`,
-    `--namespace=${systemNamespace}`,
+    `--namespace=${labInstallNamespace}`,
     "--webhook-mode=onlywebhook",
     `--webhook-port=${webhook}`,
     `--health-probe-port=${health}`,

@@ -1,14 +1,14 @@
-// Measures the time from `kubectl apply` of a Service to the first successful `curl` in a lab: `node bin/with-node.mjs
+// Measures the time from `kubectl apply` of a Service to the first successful `curlFromLabClient` in a lab: `node bin/with-node.mjs
 // bench/lab.ts`.
 import fs from "node:fs"
 import os from "node:os"
 import path from "node:path"
-import { curl } from "../lab/client.ts"
+import { curlFromLabClient } from "../lab/client.ts"
 import { readServiceAddress, applyLabPoolsAndPeer } from "../lab/actions.ts"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { startLab } from "../lab/lab.ts"
 import { getKubeconfigPath, createLabLayout } from "../lab/layout.ts"
-import { buildService } from "../lab/objects.ts"
+import { buildLabServiceManifest } from "../lab/objects.ts"
 import { runProgram } from "../lab/run.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
@@ -23,7 +23,7 @@ try {
   const rows: { apply: number; address: number; curl: number }[] = []
   // The first run is a warm-up and is not counted.
   for (let i = 0; i <= runs; i++) {
-    const object = buildService(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
+    const object = buildLabServiceManifest(`bench-${i}`, i % 2 === 0 ? undefined : "routed")
     const file = path.join(directory, "service.json")
     fs.writeFileSync(file, JSON.stringify(object))
     const began = performance.now()
@@ -32,7 +32,12 @@ try {
     const appliedMs = performance.now() - began
     const ip = await pollUntil("an address", 20_000, () => readServiceAddress(lab, object.metadata.name), 2)
     const addressMs = performance.now() - began
-    await pollUntil("an answer", 20_000, async () => ((await curl(lab.layout, ip, 0.3)).ok ? true : undefined), 2)
+    await pollUntil(
+      "an answer",
+      20_000,
+      async () => ((await curlFromLabClient(lab.layout, ip, 0.3)).ok ? true : undefined),
+      2,
+    )
     if (i > 0) rows.push({ apply: appliedMs, address: addressMs, curl: performance.now() - began })
     await lab.kube.remove(object)
     await pollUntil("the end of the Service", 20_000, async () =>

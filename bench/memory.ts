@@ -6,18 +6,18 @@
 // `scale.ts --only memory --metallb DIRECTORY` compares the working set with MetalLB's.
 import { setTimeout } from "node:timers/promises"
 import type { LabKubernetesObject } from "../lab/kube.ts"
-import { buildLabConfiguration, buildLayer2Pool, buildService, systemNamespace } from "../lab/objects.ts"
+import { buildLabConfiguration, buildLayer2Pool, buildLabServiceManifest, labInstallNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../dev-cluster/demo.ts"
+import { waitForResponsesFromAllNodes } from "../dev-cluster/demo.ts"
 import { createDemoService, buildDemoDeployment, installTroupe, waitForSpeakerRollout } from "../dev-cluster/troupe.ts"
 import { describeMachine, formatMedianAndRange, printTable } from "./bgp/statistics.ts"
 import { parseBenchOptions } from "./support/arguments.ts"
 import { onCluster } from "./support/cluster.ts"
 
 const options = parseBenchOptions({ runs: 5, seconds: 90, services: 1, bgp: false })
-const inSystem = `--namespace=${systemNamespace}`
+const inSystem = `--namespace=${labInstallNamespace}`
 const controllers = "deployment/metallb-controller"
 /** Working sets in MiB, by role. */
 const results = new Map<string, number[]>()
@@ -43,7 +43,7 @@ async function measure(cluster: DevCluster, ip: string): Promise<void> {
     await cluster.kubectl([inSystem, "delete", "pods", "--all"], { timeoutMs: 120_000 })
     await waitForSpeakerRollout(cluster)
     await cluster.kubectl([inSystem, "rollout", "status", controllers], { timeoutMs: 120_000 })
-    await Promise.all([waitForAllBackends(cluster, ip), setTimeout(options.seconds * 1000)])
+    await Promise.all([waitForResponsesFromAllNodes(cluster, ip), setTimeout(options.seconds * 1000)])
     const lease = [inSystem, "get", "lease", "troupe-controller", "--output=jsonpath={.spec.holderIdentity}"]
     const holder = await cluster.kubectl(lease)
     for (const { role, pod, mib } of await readWorkingSets(cluster)) {
@@ -57,7 +57,7 @@ async function measure(cluster: DevCluster, ip: string): Promise<void> {
 /** Adds Services with addresses from the range for benchmarks (RFC 2544), because the lab's own pool is small. */
 async function addManyServices(cluster: DevCluster, count: number): Promise<void> {
   await cluster.apply(buildLayer2Pool("many", ["198.18.0.0/16"]))
-  const more = Array.from({ length: count }, (_, i) => buildService(`more-${i}`, "many"))
+  const more = Array.from({ length: count }, (_, i) => buildLabServiceManifest(`more-${i}`, "many"))
   for (let i = 0; i < more.length; i += 100) await cluster.apply(more.slice(i, i + 100))
   await pollUntil("addresses for all", 300_000, async () => {
     const { items } = JSON.parse(await cluster.kubectl(["get", "services", "--output=json"])) as {

@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises"
 import { checkLabPrerequisites } from "../lab/lock.ts"
 import { type Lab, startLab } from "../lab/lab.ts"
 import { createLabLayout } from "../lab/layout.ts"
-import { buildLayer2Pool, buildService } from "../lab/objects.ts"
+import { buildLayer2Pool, buildLabServiceManifest } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import { debugStatus } from "../test/support/lab/speaker-status.ts"
@@ -20,7 +20,7 @@ const pool = buildLayer2Pool("rest", ["198.51.100.0/24"])
 
 async function fill(lab: Lab, liveness: boolean): Promise<void> {
   for (const object of pool) await lab.kube.apply(object)
-  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildService(`rest-${i}`))
+  for (let i = 0; i < values.services; i++) await lab.kube.apply(buildLabServiceManifest(`rest-${i}`))
   await pollUntil("an address for every Service", 60_000, async () => {
     const services = await lab.kube.list("/api/v1/namespaces/default/services")
     return services.filter((one) => getServiceIps(one).length > 0).length === values.services ? true : undefined

@@ -1,10 +1,10 @@
 import type { Command, Option } from "commander"
-import { type ResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
+import { type CliResourceType, parseResourceType, resourceTypeNames } from "../admin/connect/target.ts"
 import { normalizeKubectlStyleArguments } from "./command.ts"
-import type { CompletionNameKind } from "./live-names.ts"
+import type { ShellCompletionNameKind } from "./live-names.ts"
 
 /** The resource types that each command takes as arguments. The first one is the default. */
-const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
+const argumentTypes: Readonly<Record<string, readonly CliResourceType[]>> = {
   diagnose: ["service"],
   explain: ["service", "node"],
   history: ["service", "node", "peer"],
@@ -15,7 +15,7 @@ const argumentTypes: Readonly<Record<string, readonly ResourceType[]>> = {
   get: ["service", "pool", "peer", "node"],
 }
 
-const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
+const optionKinds: Readonly<Record<string, ShellCompletionNameKind>> = {
   namespace: "namespace",
   troupeNamespace: "namespace",
   node: "node",
@@ -24,14 +24,14 @@ const optionKinds: Readonly<Record<string, CompletionNameKind>> = {
 }
 
 /** Returns the shell completions for the last word of a command line. If the list is empty, the shell completes file names. */
-export async function listCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
+export async function listShellCompletions(program: Command, words: readonly string[]): Promise<readonly string[]> {
   const last = words.at(-1) ?? ""
   return (await listCandidates(parseLine(program, words.slice(0, -1)), last)).filter((word) => word.startsWith(last))
 }
 
 async function listCandidates({ command, pending, values, operands }: Line, last: string): Promise<readonly string[]> {
-  const fetchNames = async (kind: CompletionNameKind | undefined) =>
-    kind === undefined ? [] : (await import("./live-names.ts")).fetchCompletionNames(kind, values)
+  const fetchNames = async (kind: ShellCompletionNameKind | undefined) =>
+    kind === undefined ? [] : (await import("./live-names.ts")).fetchShellCompletionNames(kind, values)
   if (pending !== undefined) return pending.argChoices ?? fetchNames(optionKinds[pending.attributeName()])
   if (last.startsWith("-"))
     return [...listOptions(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))), "--help"]

@@ -7,7 +7,7 @@ import type { TroupeCommand } from "./command.ts"
 export const clusterSelectionFlags = ["kubeconfig", "context", "lab"]
 
 /** Adds the options that select a cluster. */
-export const addClusterOptions = (command: TroupeCommand): TroupeCommand =>
+export const addClusterSelectionOptions = (command: TroupeCommand): TroupeCommand =>
   command
     .option("--kubeconfig <path>", "Kubeconfig file (default: as kubectl)")
     .option("--context <name>", "Kubeconfig context")
@@ -21,8 +21,8 @@ export const createTroupeNamespaceOption = (): Option =>
  * Adds the options that select a cluster and Troupe's namespace. If --troupe-namespace is omitted, the namespace is detected
  * before the command runs.
  */
-export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
-  addClusterOptions(command)
+export const addClusterAndNamespaceOptions = (command: TroupeCommand): TroupeCommand =>
+  addClusterSelectionOptions(command)
     .addOption(createTroupeNamespaceOption())
     .hook("preAction", async (_, action) => {
       const { defaultTroupeNamespace, findTroupeNamespace } = await import("../admin/connect/troupe-namespace.ts")
@@ -41,7 +41,7 @@ export const addInstallationOptions = (command: TroupeCommand): TroupeCommand =>
 
 /** Adds the options that select daemons. */
 export const addDaemonSelectionOptions = (command: TroupeCommand): TroupeCommand =>
-  addInstallationOptions(command)
+  addClusterAndNamespaceOptions(command)
     .option("--node <name>", "Connect only to the speaker on this node")
     .addOption(
       new Option("--socket <path>", "Connect to a daemon's debug socket at this path").conflicts([
@@ -104,14 +104,14 @@ export const createOutputOption = (): Option =>
   new Option("-o, --output <format>", "Output format").choices(outputs).default("text")
 
 /** Help text for commands that read a cluster. */
-export const clusterSelectionHelp = `
+export const clusterSelectionHelpText = `
 Uses the same cluster as kubectl. Without a kubeconfig, uses the lab on this machine.`
 
 /** Help text for commands that connect to daemons. */
-export const daemonSelectionHelp = `
+export const daemonSelectionHelpText = `
 Connects to the daemons by port forwarding (rights: list pods, create pods/portforward). Without a kubeconfig, uses the lab or
 the speaker on this machine.`
 
 /** Help text for commands that take a Service as an argument. */
-export const serviceNamingHelp = `
+export const serviceArgumentHelpText = `
 Name a Service as web, svc/web, service web, shop/web, or by its address.`

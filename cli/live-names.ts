@@ -1,35 +1,35 @@
 import fs from "node:fs"
 import { parse } from "yaml"
-import { type ClusterOptions, withCluster } from "../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../admin/connect/cluster.ts"
 import { listRunningLabs } from "../admin/connect/local-labs.ts"
 import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../admin/connect/select-services.ts"
-import type { ResourceType } from "../admin/connect/target.ts"
+import type { CliResourceType } from "../admin/connect/target.ts"
 import { findTroupeNamespace } from "../admin/connect/troupe-namespace.ts"
-import { listCollection } from "../admin/manifests/cluster.ts"
+import { listApiCollection } from "../admin/manifests/cluster.ts"
 import { namespaceCollection, nodeCollection } from "../kubernetes/client/collections.ts"
 import { configurationCollections } from "../kubernetes/client/facts/configuration.ts"
 import { asArray, getObjectAt, asString } from "../kubernetes/client/json.ts"
 import { findDefaultKubeconfig } from "../kubernetes/client/default-config.ts"
 
 /** The kinds of names that shell completion can list. */
-export type CompletionNameKind = ResourceType | "namespace" | "context" | "lab"
+export type ShellCompletionNameKind = CliResourceType | "namespace" | "context" | "lab"
 
 /** Lists names for shell completion. Returns none on any error. Leaves out names that a shell would expand. */
-export async function fetchCompletionNames(
-  kind: CompletionNameKind,
-  options: ClusterOptions & ServiceFilterOptions,
+export async function fetchShellCompletionNames(
+  kind: ShellCompletionNameKind,
+  options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
   const names = await readNames(kind, options).catch(() => [])
   return names.filter((name) => /^[\w.:/@-]+$/.test(name))
 }
 
 async function readNames(
-  kind: CompletionNameKind,
-  options: ClusterOptions & ServiceFilterOptions,
+  kind: ShellCompletionNameKind,
+  options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<readonly string[]> {
   if (kind === "lab") return listRunningLabs()
   if (kind === "context") return listContextNames(options)
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     if (kind === "service") {
       const current = options.namespace ?? cluster.namespace ?? "default"
       const found = await fetchServices(cluster, undefined, options).catch(() =>
@@ -43,12 +43,12 @@ async function readNames(
       kind === "pool" || kind === "peer"
         ? configurationCollections(await findTroupeNamespace(options))[`${kind}s`]
         : { node: nodeCollection, namespace: namespaceCollection }[kind]
-    const listed = await listCollection(cluster, collection)
+    const listed = await listApiCollection(cluster, collection)
     return "failure" in listed ? [] : listed.objects.map((object) => asString(getObjectAt(object, "metadata")["name"]))
   })
 }
 
-function listContextNames({ kubeconfig }: ClusterOptions): readonly string[] {
+function listContextNames({ kubeconfig }: ClusterSelectionOptions): readonly string[] {
   const files = kubeconfig === undefined ? findDefaultKubeconfig() : [kubeconfig]
   if (files === undefined || files === "pod") return []
   return files

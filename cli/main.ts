@@ -1,7 +1,7 @@
 import { UsageError, UserError } from "../common/user-error.ts"
-import { listCompletions } from "./complete.ts"
+import { listShellCompletions } from "./complete.ts"
 import { exitCode } from "../common/exit-code.ts"
-import { printError, exitOnOutputError, print } from "../common/output.ts"
+import { printError, exitOnStdoutError, print } from "../common/output.ts"
 import { createTroupeProgram } from "./program.ts"
 import { normalizeKubectlStyleArguments, type TroupeCommand } from "./command.ts"
 
@@ -15,7 +15,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (args[0] === "controller") return (await import("../daemon/programs/controller.ts")).start(args.slice(1))
   if (args[0] === "speaker") return (await import("../daemon/programs/speaker.ts")).start(args.slice(1))
 
-  exitOnOutputError()
+  exitOnStdoutError()
   let code: number = exitCode.ok
   const program = createTroupeProgram((result) => {
     code = result
@@ -24,7 +24,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (args[0] === "__complete") {
     // Exit after a timeout, so that an unreachable cluster does not block tab completion in the shell.
     setTimeout(() => process.exit(), completionTimeoutMs).unref()
-    for (const word of await listCompletions(program, args.slice(1))) print(word)
+    for (const word of await listShellCompletions(program, args.slice(1))) print(word)
     return exitCode.ok
   }
   program.hook("preAction", (_, action) => {

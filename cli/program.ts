@@ -13,7 +13,7 @@ import { addFrrMetricsCommand } from "./commands/frr-metrics-options.ts"
 import { addGetCommand } from "./commands/get-options.ts"
 import { addHistoryCommand } from "./commands/history-options.ts"
 import { addLabCommand } from "./commands/lab-options.ts"
-import { addPlanningCommands } from "./commands/planning-options.ts"
+import { addDryRunCommands } from "./commands/planning-options.ts"
 import { addVersionAndCompletionCommands } from "./commands/program-options.ts"
 import { addStatusCommands } from "./commands/status-options.ts"
 import { addTopCommand } from "./commands/top-options.ts"
@@ -32,7 +32,7 @@ export function createTroupeProgram(exit: (code: number) => void): TroupeCommand
   addTopCommand(program, exit)
   addHistoryCommand(program, exit)
   addCaptureCommand(program, exit)
-  addPlanningCommands(program, exit)
+  addDryRunCommands(program, exit)
   addCollectCommand(program, exit)
   addActorsCommand(program, exit)
   addCheckCommand(program, exit)

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { decodeGossipPacket, encodeGossipPacket, type GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
-import { deriveMetallbGossipKeys, type EncryptionParameters } from "../protocols/memberlist/encryption.ts"
+import { deriveMetallbGossipKeys, type GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { Actor, Context } from "../supervision/actor.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { NetworkError, TcpListener, BoundUdpSocket } from "../supervision/environment.ts"
@@ -16,15 +16,21 @@ import {
   type GossipEndpoint,
   type SwimEvent,
   initialSwimState,
-  listMembers,
+  listGossipMembers,
   type SwimState,
 } from "./swim/state.ts"
 import { step } from "./swim/step.ts"
-import { KnownMemberAddresses } from "./known-ring.ts"
-import type { GossipCommand, GossipCounters, GossipKeys, GossipMemberList, MemberCheckRequest } from "./messages.ts"
+import { KnownGossipMemberAddresses } from "./known-ring.ts"
+import type {
+  GossipCommand,
+  GossipCounters,
+  GossipKeys,
+  GossipMemberList,
+  GossipMemberPingRequest,
+} from "./messages.ts"
 import { openGossipSockets } from "./sockets.ts"
 import { encodeNodeMeta } from "./node-meta.ts"
-import { PeerEncryptionKeys } from "./peer-keys.ts"
+import { GossipPeerEncryptionKeys } from "./peer-keys.ts"
 import { GossipStreams } from "./streams.ts"
 import { ErrorCounter } from "./error-counter.ts"
 
@@ -49,8 +55,8 @@ interface GossipState {
   readonly udp: BoundUdpSocket
   readonly listener: TcpListener
   readonly streams: GossipStreams
-  readonly ring: KnownMemberAddresses
-  readonly peerKeys: PeerEncryptionKeys
+  readonly ring: KnownGossipMemberAddresses
+  readonly peerKeys: GossipPeerEncryptionKeys
   readonly errorCounter: ErrorCounter
   /** How many datagrams have arrived, and how many have been handled. Changed in place. */
   readonly datagrams: { received: number; read: number }
@@ -61,7 +67,7 @@ interface GossipState {
   readonly publishedMs: number
   readonly leaveWaiters: readonly ActorRef<{ readonly kind: "left" }>[]
   /** The pending requests to check whether a member responds, by ID. */
-  readonly verifying: ReadonlyMap<string, MemberCheckRequest>
+  readonly verifying: ReadonlyMap<string, GossipMemberPingRequest>
   readonly lastVerifyId: number
   readonly packetsReceived: number
   readonly packetsSent: number
@@ -148,8 +154,8 @@ async function initialize(config: ResolvedGossipConfig, context: Gossip): Promis
   const security = { keys, label, acceptsPlaintext: !settings.gossipVerifyIncoming }
   const inbound = { isOpen: !config.isSilentUntilPeers }
   const dispatch = (event: SwimEvent) => context.send(self, { kind: "machine", event })
-  const ring = new KnownMemberAddresses()
-  const peerKeys = new PeerEncryptionKeys(keys)
+  const ring = new KnownGossipMemberAddresses()
+  const peerKeys = new GossipPeerEncryptionKeys(keys)
   const errorCounter = new ErrorCounter(log)
   const datagrams = { received: 0, read: 0 }
   const streams = new GossipStreams({
@@ -233,7 +239,7 @@ function publishKeys(state: GossipState, context: Gossip): GossipState {
   return state
 }
 
-function verify(state: GossipState, request: MemberCheckRequest, context: Gossip): GossipState {
+function verify(state: GossipState, request: GossipMemberPingRequest, context: Gossip): GossipState {
   const lastVerifyId = state.lastVerifyId + 1
   const id = String(lastVerifyId)
   const verifying = new Map([...state.verifying, [id, request]])
@@ -361,7 +367,7 @@ function buildEncryptionParameters(
   { settings }: ResolvedGossipConfig,
   key: Uint8Array | undefined,
   context: Gossip,
-): EncryptionParameters | undefined {
+): GossipEncryptionParameters | undefined {
   return key && settings.gossipVerifyOutgoing ? { key, nonce: context.environment.random.bytes(12) } : undefined
 }
 
@@ -390,7 +396,7 @@ function schedulePublish(state: GossipState, context: Gossip): GossipState {
 }
 
 function publishMembers(state: GossipState, context: Gossip): GossipState {
-  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listMembers(state.machine) })
+  if (state.subscriber) context.send(state.subscriber, { kind: "members", members: listGossipMembers(state.machine) })
   context.timers.cancel("publish-members")
   return { ...state, publishedMs: context.environment.clock.monotonicMs() }
 }

@@ -1,7 +1,7 @@
-import { getNodeEndpoint, type SwimState } from "./swim/state.ts"
+import { getNodeGossipEndpoint, type SwimState } from "./swim/state.ts"
 
 /** The IP addresses of gossip members and expected peers. At the connection limit, their TCP connections are closed last. */
-export class KnownMemberAddresses {
+export class KnownGossipMemberAddresses {
   #machine: SwimState | undefined
   /** The cached set of addresses. It is computed lazily, because every membership change invalidates it. */
   #addresses: ReadonlySet<string> | undefined
@@ -23,7 +23,7 @@ export class KnownMemberAddresses {
 
   #listAddresses(): ReadonlySet<string> {
     const { nodes, peers = [] } = this.#machine ?? {}
-    const members = [...(nodes?.values() ?? [])].map(getNodeEndpoint)
+    const members = [...(nodes?.values() ?? [])].map(getNodeGossipEndpoint)
     return new Set([...members, ...peers].map(({ address }) => address))
   }
 }

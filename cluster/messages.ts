@@ -16,7 +16,7 @@ export type GossipCommand =
   | { readonly kind: "sync"; readonly name: string }
   /** Replaces the keys that were derived from `secretKey`. */
   | { readonly kind: "keyring"; readonly keyring: GossipKeyring }
-  | MemberCheckRequest
+  | GossipMemberPingRequest
   | GossipKeySubscription
   | { readonly kind: "counters"; readonly replyTo: ActorRef<GossipCounters> }
 
@@ -33,16 +33,16 @@ export interface GossipKeys {
 }
 
 /** Asks the gossip actor to check whether a member responds to direct and indirect pings. The member list is not changed. */
-export interface MemberCheckRequest {
+export interface GossipMemberPingRequest {
   readonly kind: "verify"
   readonly name: string
   /** The address to ping if the member is no longer in the gossip member list. */
   readonly at?: { readonly address: Ip; readonly port: number }
   readonly timeoutMs: number
-  readonly replyTo: ActorRef<MemberCheckResult>
+  readonly replyTo: ActorRef<GossipMemberPingResult>
 }
-/** Tells whether a gossip member responded to the pings that a `MemberCheckRequest` asked for. */
-export interface MemberCheckResult {
+/** Tells whether a gossip member responded to the pings that a `GossipMemberPingRequest` asked for. */
+export interface GossipMemberPingResult {
   readonly kind: "verified"
   readonly name: string
   /** Whether the member responded. It is `unknown` if the member's address is not known, or if too many checks are pending. */

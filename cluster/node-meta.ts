@@ -92,7 +92,7 @@ export function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined 
   return sections
 }
 
-function decodeDownLinks(bytes: Uint8Array): DownLinks | undefined {
+function decodeDownLinks(bytes: Uint8Array): DownInterfaceSummary | undefined {
   const [length = 0] = bytes
   const subnets = decodeSubnets(bytes.subarray(1 + 2 * length))?.list
   const interfaces = Array.from({ length }, (_, i) => ((bytes[1 + 2 * i] ?? 0) << 8) | (bytes[2 + 2 * i] ?? 0))
@@ -198,11 +198,11 @@ export interface NodeMeta {
   /** True if the node does not take part in layer 2 failure detection. */
   readonly isLivenessOff?: true
   /** The node's links that are down. Absent if all links that affect an election are up. */
-  readonly downLinks?: DownLinks
+  readonly downLinks?: DownInterfaceSummary
 }
 
 /** The links of a node that are administratively down or have no carrier. */
-export interface DownLinks {
+export interface DownInterfaceSummary {
   /**
    * The interfaces that are down and are listed in an L2Advertisement. Each is given as the hash of its name
    * (`hashInterfaceName`).
@@ -226,7 +226,7 @@ export interface NodeMetaSubnet {
 }
 /** A node's claim to keep announcing an address under the `sticky` election policy. */
 export interface StickyAddressClaim {
-  /** The hash of the claimed address, from `hashAddress`. */
+  /** The hash of the claimed address, from `hashIpAddress`. */
   readonly address: number
   /**
    * The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch plus
@@ -236,7 +236,7 @@ export interface StickyAddressClaim {
 }
 
 /** The lowest version of the gossip node metadata which shows that a speaker supports election policies. */
-export const minNodeMetaVersionForPolicies = 2
+export const minMetaVersionForElectionPolicy = 2
 /** The lowest version of the gossip node metadata which shows that a speaker supports node drains. */
 export const minNodeMetaVersionForDrain = 2
 /** The version of node metadata that this speaker publishes. */
@@ -278,7 +278,7 @@ export function decodeNodeMeta(meta: Uint8Array | undefined): NodeMeta | undefin
 /** Returns a 16-bit hash of an interface name. Interfaces whose hashes collide are treated as one. */
 export const hashInterfaceName = (name: string): number => hashText(name, 2)
 /** Returns a 24-bit hash of an IP address. If two addresses have the same hash, a `sticky` claim to one applies to both. */
-export const hashAddress = (ip: string): number => hashText(ip, 3)
+export const hashIpAddress = (ip: string): number => hashText(ip, 3)
 
 const hashText = (text: string, bytes: number): number =>
   Number.parseInt(hash("sha256", text, "hex").slice(0, 2 * bytes), 16)

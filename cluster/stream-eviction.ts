@@ -14,7 +14,7 @@ export const inboundGossipStreamLimits = {
   bytes: 32 << 20,
 } as const
 
-export interface GossipStreamUsage {
+export interface GossipStreamResourceUsage {
   readonly address: string
   readonly heldBytes: number
 }
@@ -23,7 +23,7 @@ export interface GossipStreamUsage {
  * Selects the inbound gossip connection to close at a limit: the oldest connection of the source address with the highest
  * usage. Addresses that are not members go first. `streams` must be in arrival order.
  */
-export function selectStreamToEvict<G extends GossipStreamUsage>(
+export function selectGossipStreamToClose<G extends GossipStreamResourceUsage>(
   streams: readonly G[],
   getUsage: (stream: G) => number,
   isMemberAddress: (address: string) => boolean,

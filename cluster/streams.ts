@@ -1,6 +1,6 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { maxGossipMembers, computeGossipStreamLimits } from "../protocols/memberlist/numbers.ts"
-import type { EncryptionParameters } from "../protocols/memberlist/encryption.ts"
+import type { GossipEncryptionParameters } from "../protocols/memberlist/encryption.ts"
 import type { GossipPushPullMessage, GossipTcpMessage } from "../protocols/memberlist/message.ts"
 import type { GossipDecryptionOptions } from "../protocols/memberlist/packet.ts"
 import {
@@ -11,10 +11,14 @@ import {
   encryptAndLabelGossipStream,
 } from "../protocols/memberlist/stream.ts"
 import type { SocketApi, TcpConnection, TcpHandlers, TcpConnectOptions } from "../supervision/environment.ts"
-import { type GossipStreamUsage, inboundGossipStreamLimits, selectStreamToEvict } from "./stream-eviction.ts"
-import type { KnownMemberAddresses } from "./known-ring.ts"
+import {
+  type GossipStreamResourceUsage,
+  inboundGossipStreamLimits,
+  selectGossipStreamToClose,
+} from "./stream-eviction.ts"
+import type { KnownGossipMemberAddresses } from "./known-ring.ts"
 import type { GossipEndpoint } from "./swim/state.ts"
-import type { PeerEncryptionKeys } from "./peer-keys.ts"
+import type { GossipPeerEncryptionKeys } from "./peer-keys.ts"
 
 export interface GossipStreamOptions {
   readonly network: SocketApi
@@ -22,11 +26,11 @@ export interface GossipStreamOptions {
   readonly shouldCompress: boolean
   /** The source address of the gossip TCP connections that this node opens. */
   readonly sourceAddress: string | undefined
-  readonly peerKeys: PeerEncryptionKeys
+  readonly peerKeys: GossipPeerEncryptionKeys
   /** Returns the key with a new nonce for one message, or undefined if encryption is off. */
-  readonly createEncryption: (key: Uint8Array | undefined) => EncryptionParameters | undefined
+  readonly createEncryption: (key: Uint8Array | undefined) => GossipEncryptionParameters | undefined
   readonly inboundTimeoutMs: number
-  readonly ring: KnownMemberAddresses
+  readonly ring: KnownGossipMemberAddresses
   readonly on: GossipStreamHandlers
 }
 
@@ -54,7 +58,7 @@ interface Stream {
   hasReceived: boolean
 }
 
-interface InboundStream extends Stream, GossipStreamUsage {
+interface InboundStream extends Stream, GossipStreamResourceUsage {
   readonly exchange: string
   heldBytes: number
   /** The number of unexpected bytes that arrived after the request was complete or was rejected. */
@@ -140,8 +144,8 @@ export class GossipStreams {
     }
   }
 
-  #selectEviction(weigh: (stream: GossipStreamUsage) => number): InboundStream | undefined {
-    return selectStreamToEvict([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
+  #selectEviction(weigh: (stream: GossipStreamResourceUsage) => number): InboundStream | undefined {
+    return selectGossipStreamToClose([...this.#inbound.values()], weigh, (address) => this.#options.ring.has(address))
   }
 
   #evict(stream: InboundStream | undefined, reason: string): void {

@@ -13,14 +13,14 @@ export function setLruEntry<Value>(map: Map<string, Value>, key: string, value: 
 }
 
 /** Empties a set and returns its former elements. */
-export function drainSet<Value>(set: Set<Value>): readonly Value[] {
+export function takeAllFromSet<Value>(set: Set<Value>): readonly Value[] {
   const values = [...set]
   set.clear()
   return values
 }
 
 /** Returns the index of the first element of a sorted array that is not less than `value`. */
-export function lowerBound(sorted: readonly string[], value: string): number {
+export function findLowerBoundIndex(sorted: readonly string[], value: string): number {
   let [low, high] = [0, sorted.length]
   while (low < high) {
     const middle = (low + high) >>> 1
@@ -31,7 +31,7 @@ export function lowerBound(sorted: readonly string[], value: string): number {
 }
 
 /** A secondary index: finds the names of the objects that have a key, such as the Services that have an address. */
-export class NamesByKeyIndex<Key> {
+export class ObjectNamesByKeyIndex<Key> {
   readonly #names = new Map<Key, readonly string[]>()
 
   /** Returns the sorted names of the objects that have this key. */
@@ -48,7 +48,7 @@ export class NamesByKeyIndex<Key> {
     }
     for (const key of after) {
       const names = this.get(key)
-      const index = lowerBound(names, name)
+      const index = findLowerBoundIndex(names, name)
       if (names[index] !== name) this.#names.set(key, names.toSpliced(index, 0, name))
     }
   }

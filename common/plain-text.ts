@@ -13,4 +13,4 @@ export const truncateText = (text: string, length: number): string =>
 export const toSingleLine = (text: string): string => escapeControlCharacters(text).replace(/[\n\u2028\u2029]/g, "\\n")
 
 /** Quotes a value that a tenant controls, such as an annotation. The result is one line of limited length. */
-export const quoteText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))
+export const quoteUntrustedText = (text: string): string => toSingleLine(JSON.stringify(truncateText(text, 100)))

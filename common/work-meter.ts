@@ -34,7 +34,7 @@ export interface WorkQueueCounts {
 }
 
 /** Records the metrics of a work queue. */
-export interface WorkQueueMeter {
+export interface WorkQueueMetricsRecorder {
   /** Records that `key` was queued. Has no effect if it is in the queue already. */
   add(key: string): void
   /** Records the start of a reconcile. A key that was not queued counts as queued now. */
@@ -45,8 +45,8 @@ export interface WorkQueueMeter {
   read(): WorkQueueCounts
 }
 
-/** Creates a WorkQueueMeter that reads a monotonic clock in milliseconds. */
-export function createWorkQueueMeter(nowMs: () => number): WorkQueueMeter {
+/** Creates a WorkQueueMetricsRecorder that reads a monotonic clock in milliseconds. */
+export function createWorkQueueMetricsRecorder(nowMs: () => number): WorkQueueMetricsRecorder {
   const waiting = new Map<string, number>()
   const running = new Map<string, number>()
   const results: Record<ReconcileOutcomeLabel, number> = { success: 0, error: 0, requeue_after: 0 }

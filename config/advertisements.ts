@@ -8,11 +8,11 @@ import {
   matchesAnySelector,
   findDuplicateSelector,
   validateSelector,
-  isEmptyOrMatchesAny,
+  matchesAnySelectorOrIsEmpty,
 } from "./selector.ts"
 
 /** The selectors that L2Advertisement and BGPAdvertisement share. */
-export interface AdvertisementSelectors {
+export interface AdvertisementSelectorFields {
   readonly ipAddressPools?: readonly string[]
   readonly ipAddressPoolSelectors?: readonly LabelSelector[]
   readonly nodeSelectors?: readonly LabelSelector[]
@@ -20,7 +20,7 @@ export interface AdvertisementSelectors {
 }
 
 /** Adds MetalLB's error for the first duplicate in `texts`. `label` names the list in the message. */
-export function checkDuplicateListEntries(
+export function rejectDuplicateListEntries(
   field: string,
   label: string,
   texts: readonly string[],
@@ -31,7 +31,7 @@ export function checkDuplicateListEntries(
 }
 
 /** Adds an error for each of the three selector lists that contains a duplicate. */
-export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: ValidationErrorCallback): void {
+export function rejectDuplicateSelectors(spec: AdvertisementSelectorFields, addError: ValidationErrorCallback): void {
   for (const field of ["ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors"] as const) {
     const duplicate = findDuplicateSelector(spec[field] ?? [], field)
     if (duplicate !== undefined) addError(field, duplicate)
@@ -41,7 +41,7 @@ export function checkDuplicateSelectors(spec: AdvertisementSelectors, addError: 
 /** Returns the names of the nodes that may announce. Without selectors, returns all. */
 export function selectAdvertisementNodes(
   name: string,
-  spec: AdvertisementSelectors,
+  spec: AdvertisementSelectorFields,
   nodes: readonly NodeFacts[],
   addError: ValidationErrorCallback,
 ): Set<string> {
@@ -50,13 +50,13 @@ export function selectAdvertisementNodes(
     const error = describeInvalidSelector(selector)
     if (error !== undefined) addError("nodeSelectors", `${error}\nfailed to parse node selector for ${name}`)
   }
-  return new Set(nodes.filter(({ labels }) => isEmptyOrMatchesAny(selectors, labels)).map((node) => node.name))
+  return new Set(nodes.filter(({ labels }) => matchesAnySelectorOrIsEmpty(selectors, labels)).map((node) => node.name))
 }
 
 /** Returns an advertisement's `serviceSelectors` in canonical order, and adds an error for each invalid selector. */
-export function checkServiceSelectors(
+export function parseServiceSelectors(
   name: string,
-  spec: AdvertisementSelectors,
+  spec: AdvertisementSelectorFields,
   addError: ValidationErrorCallback,
 ): readonly LabelSelector[] {
   const selectors = spec.serviceSelectors ?? []
@@ -74,7 +74,7 @@ export function checkServiceSelectors(
  * label. An advertisement with no pool names and no pool selectors selects all pools. Unknown names are ignored.
  */
 export function selectAdvertisementPools(
-  spec: AdvertisementSelectors,
+  spec: AdvertisementSelectorFields,
   pools: ReadonlyMap<string, ParsedPool>,
   addError: ValidationErrorCallback,
 ): ParsedPool[] {

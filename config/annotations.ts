@@ -3,7 +3,7 @@ import type { ConfigurationKind, ValidationErrorCallback } from "./validation-er
 import { quoteGoString } from "./go-text.ts"
 
 /** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
-export const troupeAnnotations: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
+export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
     [`${apiGroup}/exclude`]: "addresses, ranges and CIDRs that are never newly assigned, separated by commas",
     [`${apiGroup}/probe-before-assign`]: "if true, an address is not assigned if a host answers ARP or NDP for it",

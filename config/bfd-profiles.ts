@@ -13,7 +13,7 @@ const ranges = [
 ] as const satisfies readonly { field: keyof BFDProfileSpec; label: string; min: number; max: number }[]
 
 /** Returns the valid BFDProfiles by name. Adds the validation errors of invalid ones to `errors`. */
-export function readBFDProfiles(
+export function parseBfdProfiles(
   profiles: readonly ProfileFacts[],
   errors: ValidationError[],
 ): ReadonlyMap<string, BFDProfileSpec> {

@@ -1,15 +1,15 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkDuplicateListEntries,
-  checkDuplicateSelectors,
-  checkServiceSelectors,
+  rejectDuplicateListEntries,
+  rejectDuplicateSelectors,
+  parseServiceSelectors,
   selectAdvertisementNodes,
   selectAdvertisementPools,
 } from "./advertisements.ts"
 import {
   type CommunityAliases,
-  type Community,
+  type BgpCommunity,
   compareCommunities,
   mayBeCommunityAlias,
   resolveCommunity,
@@ -28,7 +28,7 @@ import type { BGPAdvertisement } from "./snapshot.ts"
 type BGPFacts = ResourceFacts<BGPAdvertisementSpec>
 
 /** Returns the valid BGPAdvertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
-export function readBGPAdvertisements(
+export function parseBgpAdvertisements(
   objects: readonly BGPFacts[],
   pools: ReadonlyMap<string, ParsedPool>,
   aliases: CommunityAliases,
@@ -58,10 +58,10 @@ function readAdvertisement(
   addError: ValidationErrorCallback,
 ): BGPAdvertisement {
   const { aggregationLength = 32, aggregationLengthV6 = 128, communities = [], peers = [], localPref = 0 } = spec
-  checkDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
-  checkDuplicateListEntries("communities", "community", communities, addError)
-  checkDuplicateListEntries("peers", "peers", peers, addError)
-  checkDuplicateSelectors(spec, addError)
+  rejectDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  rejectDuplicateListEntries("communities", "community", communities, addError)
+  rejectDuplicateListEntries("peers", "peers", peers, addError)
+  rejectDuplicateSelectors(spec, addError)
   const lengths = [
     { field: "aggregationLength", value: aggregationLength, bits: 32, family: "IPv4" },
     { field: "aggregationLengthV6", value: aggregationLengthV6, bits: 128, family: "IPv6" },
@@ -72,7 +72,7 @@ function readAdvertisement(
       addError(field, `serviceSelectors and ${field} are mutually exclusive, both cannot be set in ${name}`)
   for (const { field, value, bits, family } of lengths)
     if (value > bits) addError(field, `invalid aggregation length ${value} for ${family}`)
-  const resolved = new Map<string, Community>()
+  const resolved = new Map<string, BgpCommunity>()
   for (const text of communities) {
     const community = resolveCommunity(text, aliases)
     if (community.ok) resolved.set(community.value.text, community.value)
@@ -99,7 +99,7 @@ function readAdvertisement(
     med,
     prepend,
     peers,
-    serviceSelectors: checkServiceSelectors(name, spec, addError),
+    serviceSelectors: parseServiceSelectors(name, spec, addError),
   })
 }
 

@@ -16,7 +16,7 @@ export interface ClusterApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
   watch(selection: WatchedResourceSelection, on: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
-  writeServiceStatus(write: ServiceStatusWrite): Promise<ServiceStatusWriteResult>
+  writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
   recordEvent(event: KubernetesServiceEvent): void
   /** Records an Event on a Node, like `recordEvent`. */
@@ -25,7 +25,7 @@ export interface ClusterApi {
    * Sets the desired status of an IPAddressPool. Failed writes are retried until a newer status replaces it or
    * `clearDesiredState` is called.
    */
-  writePoolStatus(status: PoolStatus): void
+  writePoolStatus(status: IpAddressPoolStatusCounters): void
   reportConfiguration(report: ConfigurationStateReport): void
   /** Sets the desired status objects of a node, and deletes the others. Nothing changes before the first call. */
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
@@ -81,7 +81,7 @@ export interface ClusterWatchHandlers {
   /** Receives the complete configuration. */
   configuration?(facts: ConfigurationFacts): void
   /** Receives the ServiceReports of all speakers. */
-  serviceReports?(reports: readonly ReceivedServiceReport[]): void
+  serviceReports?(reports: readonly ReceivedServiceProblemReport[]): void
   /** Receives the SilentNodeReports of all speakers. */
   silentNodes?(reports: readonly ReceivedSilentNodeReport[]): void
   /** Receives all speaker Pods. */
@@ -92,7 +92,7 @@ export interface ClusterWatchHandlers {
 }
 
 /** A conditional update of a Service's status and annotations. */
-export interface ServiceStatusWrite {
+export interface ServiceStatusUpdateRequest {
   readonly key: ServiceKey
   readonly uid: string
   readonly resourceVersion: string
@@ -134,7 +134,7 @@ export interface KubernetesNodeEvent extends Pick<KubernetesServiceEvent, "type"
 }
 
 /** The status counters of an IPAddressPool. Each fits in an int64. */
-export interface PoolStatus {
+export interface IpAddressPoolStatusCounters {
   readonly name: string
   readonly assignedIPv4: bigint
   readonly assignedIPv6: bigint
@@ -217,7 +217,7 @@ export const serviceProblemReasons = [
 export type ServiceProblemReason = (typeof serviceProblemReasons)[number]
 
 /** A ServiceReport as the controller receives it. */
-export interface ReceivedServiceReport extends ServiceReport {
+export interface ReceivedServiceProblemReport extends ServiceReport {
   /** The report's `renewTime`. It differs in every report, so it shows whether a report is new. */
   readonly renewed: string
 }

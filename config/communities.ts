@@ -4,13 +4,13 @@ import { createValidationErrorCollector, type ValidationError } from "./validati
 import { quoteGoString } from "./go-text.ts"
 
 /** A BGP community, classic (RFC 1997) or large (RFC 8092). `text` is canonical: `65000:1`, `65000:1:2`. */
-export interface Community {
+export interface BgpCommunity {
   readonly text: string
   readonly order: readonly [number, number, number]
 }
 
 /** Parses `A:B` with 16-bit parts, or `large:A:B:C` with 32-bit parts. Errors have MetalLB's texts. */
-export function parseCommunity(text: string): Result<Community, string> {
+export function parseCommunity(text: string): Result<BgpCommunity, string> {
   const parts = text.split(":")
   if (parts.length === 2) {
     const numbers = parseSections(parts, 16, text)
@@ -46,18 +46,18 @@ function parseSections(parts: readonly string[], bits: 16 | 32, text: string): R
 }
 
 /** Orders communities by their numeric value. */
-export const compareCommunities = (a: Community, b: Community): number =>
+export const compareCommunities = (a: BgpCommunity, b: BgpCommunity): number =>
   a.order[0] - b.order[0] || a.order[1] - b.order[1] || a.order[2] - b.order[2] || (a.text < b.text ? -1 : 1)
 
 /** Communities by alias. All Community objects share one set of aliases. */
-export type CommunityAliases = ReadonlyMap<string, Community>
+export type CommunityAliases = ReadonlyMap<string, BgpCommunity>
 
 /** Returns the valid aliases of all Community objects. Adds the validation errors of invalid ones to `errors`. */
-export function readCommunityAliases(
+export function parseCommunityAliases(
   objects: readonly ResourceFacts<CommunitySpec>[],
   errors: ValidationError[],
 ): CommunityAliases {
-  const aliases = new Map<string, Community>()
+  const aliases = new Map<string, BgpCommunity>()
   const seen = new Set<string>()
   for (const { name: object, spec } of objects) {
     const { addError } = createValidationErrorCollector(errors, "Community", object)
@@ -76,7 +76,7 @@ export function readCommunityAliases(
 export const mayBeCommunityAlias = (text: string): boolean => ![2, 4].includes(text.split(":").length)
 
 /** Resolves an alias, or else parses the text as a community. */
-export function resolveCommunity(text: string, aliases: CommunityAliases): Result<Community, string> {
+export function resolveCommunity(text: string, aliases: CommunityAliases): Result<BgpCommunity, string> {
   const alias = aliases.get(text)
   return alias ? ok(alias) : parseCommunity(text)
 }

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok, type Result } from "../common/result.ts"
-import { readBFDProfiles } from "./bfd-profiles.ts"
-import { readBGPAdvertisements } from "./bgp-advertisements.ts"
-import { readCommunityAliases } from "./communities.ts"
+import { parseBfdProfiles } from "./bfd-profiles.ts"
+import { parseBgpAdvertisements } from "./bgp-advertisements.ts"
+import { parseCommunityAliases } from "./communities.ts"
 import type { BFDProfileSpec, ConfigurationFacts, LabelSelector, ResourceFacts } from "./facts.ts"
 import type { ValidationError, ConfigurationKind } from "./validation-error.ts"
-import { readL2Advertisements } from "./l2-advertisements.ts"
+import { parseL2Advertisements } from "./l2-advertisements.ts"
 import { toFrrPeer } from "./frr-mode.ts"
 import { type BgpMode, validateForBgpMode } from "./modes.ts"
-import { validateBfdEchoMode, validatePeerReferences, type PeerSecretsAndBfdProfiles } from "./peer-references.ts"
-import { readPeers } from "./peers.ts"
-import { readPools } from "./pools.ts"
+import { validateBfdEchoMode, validateBgpPeerReferences, type PeerSecretsAndBfdProfiles } from "./peer-references.ts"
+import { parseBgpPeers } from "./peers.ts"
+import { parseIpAddressPools } from "./pools.ts"
 import { validateSchemaTypes } from "./resources/check.ts"
 import type { TypedSchema } from "./resources/schema.ts"
-import { specSchemas } from "./resources/specs.ts"
+import { specSchemasByKind } from "./resources/specs.ts"
 import { matchesAnySelector, validateSelector } from "./selector.ts"
 import type { ConfigurationSnapshot } from "./snapshot.ts"
 
@@ -54,13 +54,13 @@ export function compileConfiguration(
   }
 
   errors.push(...validateForBgpMode(mode, sorted))
-  const profiles = readBFDProfiles(sorted.bfdProfiles ?? [], errors)
+  const profiles = parseBfdProfiles(sorted.bfdProfiles ?? [], errors)
   const peers = readPeersAndReferences(facts, sorted, profiles, namespace, errors)
-  const aliases = readCommunityAliases(sorted.communities, errors)
-  const pools = readPools(sorted.pools, facts.namespaces, errors)
-  const l2 = readL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, errors)
+  const aliases = parseCommunityAliases(sorted.communities, errors)
+  const pools = parseIpAddressPools(sorted.pools, facts.namespaces, errors)
+  const l2 = parseL2Advertisements(sorted.l2Advertisements, pools, facts.nodes, errors)
   errors.push(...findDuplicateAdvertisements(sorted.bgpAdvertisements))
-  const bgp = readBGPAdvertisements(sorted.bgpAdvertisements, pools, aliases, facts.nodes, errors)
+  const bgp = parseBgpAdvertisements(sorted.bgpAdvertisements, pools, aliases, facts.nodes, errors)
 
   const finished = [...pools.values()].map(({ labels: _labels, entries: _entries, ...pool }) => ({
     ...pool,
@@ -108,7 +108,7 @@ function filterWellTyped<Spec>(
   errors: ValidationError[],
 ): readonly ResourceFacts<Spec>[] {
   return sortByName(all).flatMap((resource) => {
-    const spec = validateSchemaTypes(specSchemas[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
+    const spec = validateSchemaTypes(specSchemasByKind[kind] as TypedSchema<Spec>, resource.spec ?? {}, "spec")
     if (spec.ok) return [{ ...resource, spec: spec.value }]
     for (const { path, rule } of spec.error)
       errors.push({
@@ -129,13 +129,13 @@ function readPeersAndReferences(
   errors: ValidationError[],
 ) {
   const found: ValidationError[] = []
-  const read = readPeers(peers, namespace, found, profiles, passwordSecrets)
+  const read = parseBgpPeers(peers, namespace, found, profiles, passwordSecrets)
   const targets: PeerSecretsAndBfdProfiles = omitUndefined({
     namespace,
     secrets: passwordSecrets,
     profiles: bfdProfiles && new Set(bfdProfiles.map(({ name }) => name)),
   })
-  const references = peers.flatMap((peer) => validatePeerReferences(peer, targets))
+  const references = peers.flatMap((peer) => validateBgpPeerReferences(peer, targets))
   errors.push(...[...found, ...references].toSorted((a, b) => compareText(a.object.name, b.object.name)))
   return read
 }

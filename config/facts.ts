@@ -3,7 +3,7 @@ import type { bfdProfileSchema } from "./resources/bfd-profile.ts"
 import type { bgpAdvertisementSchema } from "./resources/bgp-advertisement.ts"
 import type { bgpPeerSchema } from "./resources/bgp-peer.ts"
 import type { communitySchema } from "./resources/community.ts"
-import type { selectorField } from "./resources/fields.ts"
+import type { labelSelectorSchema } from "./resources/fields.ts"
 import type { ipAddressPoolSchema } from "./resources/ip-address-pool.ts"
 import type { l2AdvertisementSchema } from "./resources/l2-advertisement.ts"
 import type { SchemaValueType } from "./resources/schema.ts"
@@ -111,7 +111,7 @@ export interface ResourceFacts<Spec = Readonly<Record<string, unknown>>> {
 }
 
 /** A Kubernetes label selector. This type and the specs below are derived from the schemas in `resources/`. */
-export type LabelSelector = SchemaValueType<ReturnType<typeof selectorField>>
+export type LabelSelector = SchemaValueType<ReturnType<typeof labelSelectorSchema>>
 /** The `spec` of an IPAddressPool. */
 export type IPAddressPoolSpec = SchemaValueType<typeof ipAddressPoolSchema>
 /** The `spec` of an L2Advertisement. */

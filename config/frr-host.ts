@@ -14,7 +14,7 @@ export interface FrrBackendApi {
 
 /** The observed state of FRR. */
 export interface FrrStatus {
-  /** The state of each BGP session, keyed by the result of `formatNeighbourId`. */
+  /** The state of each BGP session, keyed by the result of `formatFrrNeighborId`. */
   readonly sessions: ReadonlyMap<string, FrrSessionStatus>
   /** The prefixes that FRR announces. */
   readonly announced: ReadonlySet<string>

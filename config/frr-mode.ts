@@ -1,11 +1,11 @@
 import { apiGroup } from "../common/api-group.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { troupeAnnotations } from "./annotations.ts"
+import { troupeAnnotationsByKind } from "./annotations.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { parseIp } from "../protocols/ip.ts"
 import type { BFDProfileSpec, BGPPeerSpec, ConfigurationFacts, NodeFacts, ResourceFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { isEmptyOrMatchesAny } from "./selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "./selector.ts"
 import type { FrrPeerSettings } from "./snapshot.ts"
 
 type PeerFacts = ResourceFacts<BGPPeerSpec>
@@ -58,7 +58,7 @@ export function* validateFrrPeers({ peers, nodes }: ConfigurationFacts): Iterabl
 }
 
 /** Warns about BGPPeers that connect one node to the same router. The built-in speaker opens a session for each. */
-export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Iterable<BgpBackendWarning> {
+export function* findDuplicateBgpPeers({ peers, nodes }: ConfigurationFacts): Iterable<BgpBackendWarning> {
   const byRouter = Map.groupBy(peers, ({ spec }) =>
     getNeighborKey({ ...spec, peerAddress: parseIp(spec.peerAddress ?? "") ?? "" }),
   )
@@ -79,7 +79,7 @@ export function* findDuplicatePeers({ peers, nodes }: ConfigurationFacts): Itera
 /** Returns true if the node selectors of both BGPPeers match a common node, or if no nodes are known. */
 function haveCommonNode(p: PeerFacts, q: PeerFacts, nodes: readonly NodeFacts[]): boolean {
   const isSelected = ({ labels }: NodeFacts) =>
-    [p, q].every(({ spec }) => isEmptyOrMatchesAny(spec.nodeSelectors ?? [], labels))
+    [p, q].every(({ spec }) => matchesAnySelectorOrIsEmpty(spec.nodeSelectors ?? [], labels))
   return nodes.length === 0 || nodes.some(isSelected)
 }
 
@@ -138,7 +138,7 @@ function* findUnsupportedAnnotations(
   object: ValidationError["object"],
   annotations: Readonly<Record<string, string>> = {},
 ): Iterable<BgpBackendWarning> {
-  for (const annotation of Object.keys(troupeAnnotations[object.kind] ?? {}))
+  for (const annotation of Object.keys(troupeAnnotationsByKind[object.kind] ?? {}))
     if (annotation in annotations && (mode === "frr-k8s" || !sidecarAnnotations.includes(annotation))) {
       const text = `${object.kind} ${object.name}: ${annotation} has no effect with ${backendNames[mode]}`
       yield { object, field: "metadata.annotations", text }

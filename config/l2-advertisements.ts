@@ -1,8 +1,8 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import {
-  checkDuplicateListEntries,
-  checkDuplicateSelectors,
-  checkServiceSelectors,
+  rejectDuplicateListEntries,
+  rejectDuplicateSelectors,
+  parseServiceSelectors,
   selectAdvertisementNodes,
   selectAdvertisementPools,
 } from "./advertisements.ts"
@@ -23,7 +23,7 @@ import { getPrefixBounds } from "../protocols/ip-range.ts"
 type L2Facts = ResourceFacts<L2AdvertisementSpec>
 
 /** Returns the valid L2Advertisements by pool name. Adds the validation errors of invalid ones to `errors`. */
-export function readL2Advertisements(
+export function parseL2Advertisements(
   objects: readonly L2Facts[],
   pools: ReadonlyMap<string, ParsedPool>,
   nodes: readonly NodeFacts[],
@@ -64,10 +64,10 @@ function readAdvertisement(
   nodes: readonly NodeFacts[],
   addError: ValidationErrorCallback,
 ): L2Advertisement {
-  checkDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
-  checkDuplicateSelectors(spec, addError)
+  rejectDuplicateListEntries("ipAddressPools", "ipAddressPools", spec.ipAddressPools ?? [], addError)
+  rejectDuplicateSelectors(spec, addError)
   const eligible = selectAdvertisementNodes(name, spec, nodes, addError)
-  const serviceSelectors = checkServiceSelectors(name, spec, addError)
+  const serviceSelectors = parseServiceSelectors(name, spec, addError)
   const interfaces = spec.interfaces ?? []
   return omitUndefined({
     name,

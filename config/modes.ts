@@ -1,7 +1,12 @@
 import { parseDurationMs } from "../common/duration.ts"
 import type { BGPPeerSpec, ConfigurationFacts } from "./facts.ts"
 import type { ValidationError } from "./validation-error.ts"
-import { findDuplicatePeers, validateFrrPeers, type BgpBackendWarning, findUnsupportedFrrSettings } from "./frr-mode.ts"
+import {
+  findDuplicateBgpPeers,
+  validateFrrPeers,
+  type BgpBackendWarning,
+  findUnsupportedFrrSettings,
+} from "./frr-mode.ts"
 import { quoteGoString } from "./go-text.ts"
 import { parseCommunity } from "./communities.ts"
 import { parseAddressRange } from "./pools.ts"
@@ -57,7 +62,9 @@ export const validateForBgpMode = (mode: BgpMode, facts: ConfigurationFacts): Va
 
 /** Returns warnings about valid settings that may not work in this mode. */
 export const findBgpModeWarnings = (mode: BgpMode, facts: ConfigurationFacts): readonly BgpBackendWarning[] =>
-  mode === "frr" || mode === "frr-k8s" ? [...findUnsupportedFrrSettings(mode, facts)] : [...findDuplicatePeers(facts)]
+  mode === "frr" || mode === "frr-k8s"
+    ? [...findUnsupportedFrrSettings(mode, facts)]
+    : [...findDuplicateBgpPeers(facts)]
 
 function rejectFields(fields: readonly RefusedField[]): ModeRule {
   return function* ({ peers }) {

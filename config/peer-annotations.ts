@@ -11,7 +11,7 @@ import type { ValidatedBgpPeer, PeerRouteImportSettings, BgpPeerSessionSettings 
 type Annotations = Readonly<Record<string, string>>
 
 /** The settings that come from a BGPPeer's annotations. */
-export type PeerAnnotationSettings = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
+export type BgpPeerAnnotationSettings = Pick<ValidatedBgpPeer, "isPasswordUnread"> &
   Pick<BgpPeerSessionSettings, "ttlSecurityHops" | "passive" | "listenPort" | "authentication" | "import">
 
 const field = "metadata.annotations"
@@ -21,12 +21,12 @@ const bgpPort = 179
  * Reads Troupe's annotations of a BGPPeer, and adds an error for each invalid one. `secrets` is undefined if they were
  * not read.
  */
-export function readPeerAnnotations(
+export function parseBgpPeerAnnotations(
   annotations: Annotations = {},
   spec: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: ValidationErrorCallback,
-): PeerAnnotationSettings {
+): BgpPeerAnnotationSettings {
   return omitUndefined({
     ttlSecurityHops: readIntegerAnnotation(
       annotations,
@@ -73,7 +73,7 @@ function readAuthentication(
   { password, passwordSecret }: BGPPeerSpec,
   secrets: readonly SecretFacts[] | undefined,
   addError: ValidationErrorCallback,
-): Pick<PeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
+): Pick<BgpPeerAnnotationSettings, "authentication" | "isPasswordUnread"> {
   const secret = annotations[`${apiGroup}/tcp-ao-secret`]
   const range = { from: 0, to: 255 }
   const sendId = readIntegerAnnotation(annotations, `${apiGroup}/tcp-ao-key-id`, range, addError)

@@ -20,7 +20,7 @@ export interface PeerSecretsAndBfdProfiles {
 type SecretError = Pick<ValidationError, "text" | "isTransient">
 
 /** Validates a peer's references to Secrets and to its BFD profile. MetalLB checks these last. */
-export function validatePeerReferences(peer: PeerFacts, targets: PeerSecretsAndBfdProfiles): ValidationError[] {
+export function validateBgpPeerReferences(peer: PeerFacts, targets: PeerSecretsAndBfdProfiles): ValidationError[] {
   const object = { kind: "BGPPeer", name: peer.name } as const
   const errors: ValidationError[] = []
   const secret = validatePasswordSecret(peer, targets)

@@ -3,7 +3,7 @@ import type { BGPPeerSpec } from "./facts.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
-export interface PeerTimers {
+export interface BgpPeerTimers {
   readonly holdSeconds: number
   readonly keepaliveSeconds?: number
 }
@@ -15,10 +15,10 @@ const maxHoldSeconds = 65_535
  * Reads the timers. The hold time is 0 or at least 3 s (RFC 4271 §4.2), and 90 s by default (§10). The keepalive time
  * is truncated to seconds, and omitted if it is below 1 s (§4.4).
  */
-export function readPeerTimers(
+export function parseBgpPeerTimers(
   { holdTime, keepaliveTime }: BGPPeerSpec,
   addError: ValidationErrorCallback,
-): PeerTimers {
+): BgpPeerTimers {
   const read = (field: string, text: string | undefined): number | undefined => {
     if (text === undefined) return undefined
     const ms = parseDurationMs(text)

@@ -8,8 +8,8 @@ import {
   type ValidationError,
 } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
-import { readPeerAnnotations } from "./peer-annotations.ts"
-import { readPeerConnectTimeSeconds, readPeerTimers } from "./peer-timers.ts"
+import { parseBgpPeerAnnotations } from "./peer-annotations.ts"
+import { readPeerConnectTimeSeconds, parseBgpPeerTimers } from "./peer-timers.ts"
 import type { SecretText } from "./secret-text.ts"
 import { findDuplicateSelector } from "./selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "./snapshot.ts"
@@ -20,7 +20,7 @@ type PeerFacts = ResourceFacts<BGPPeerSpec>
  * Returns the valid BGPPeers. Adds the errors of invalid ones to `errors`. `peer-references.ts` checks references to other
  * objects.
  */
-export function readPeers(
+export function parseBgpPeers(
   peers: readonly PeerFacts[],
   namespace: string,
   errors: ValidationError[],
@@ -57,7 +57,7 @@ function readPeer(
     addError("ebgpMultiHop", "invalid ebgp-multihop parameter set for an ibgp peer")
   if (peerAddress === "" && device === "") addError("peerAddress", "peer has no Address or Interface specified")
   if (peerAddress !== "" && device !== "") addError("interface", "peer has both Address and Interface specified")
-  const timers = readPeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
+  const timers = parseBgpPeerTimers(spec, (field, text) => addError(field, `invalid BGPPeer timers: ${text}`))
   const readIp = (field: "peerAddress" | "routerID" | "sourceAddress", label: string): Ip | undefined => {
     const text = spec[field] ?? ""
     const parsed = parseIp(text)
@@ -75,7 +75,7 @@ function readPeer(
     )
 
   const connectSeconds = readPeerConnectTimeSeconds(spec, addError)
-  const { isPasswordUnread, ...extras } = readPeerAnnotations(annotations, spec, secrets, addError)
+  const { isPasswordUnread, ...extras } = parseBgpPeerAnnotations(annotations, spec, secrets, addError)
   const password = getPassword(spec, secrets)
   if (address === undefined && device === "") return undefined
   const session: BgpPeerSessionSettings = omitUndefined({

@@ -26,7 +26,7 @@ export interface ParsedPool extends Omit<Pool, "l2Advertisements" | "bgpAdvertis
 type PoolFacts = ResourceFacts<IPAddressPoolSpec>
 
 /** Returns the valid IPAddressPools in name order. Adds the validation errors of invalid ones to `errors`. */
-export function readPools(
+export function parseIpAddressPools(
   pools: readonly PoolFacts[],
   namespaces: readonly NamespaceFacts[],
   errors: ValidationError[],

@@ -56,7 +56,7 @@ export function selectBgpBackend(type = "native", flags: FlagValues, ownNamespac
 }
 
 /** Runs the FRR actor on the main thread, because its work is not time-critical. */
-export const createFrrThreadEntry = (host: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
+export const createFrrActorEntryPoint = (host: FrrBackendApi): ThreadEntryPoint<BgpCommand> => ({
   kind: "inline",
   actor: frrActor as unknown as Actor<unknown, unknown, BgpCommand>,
   config: { host },

@@ -5,7 +5,7 @@ import { parseIp } from "../protocols/ip.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import type { LogLevel } from "./logging.ts"
-import type { CaptureThreadConfig } from "./threads/capture.ts"
+import type { PacketCaptureThreadConfig } from "./threads/capture.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import { type HttpHandler, jsonResponse, textResponse } from "./http/serve.ts"
 
@@ -22,7 +22,7 @@ const replyTimeoutMs = 4_000
 
 interface CaptureOptions {
   readonly isAllowed: boolean
-  readonly gossip: CaptureThreadConfig["gossip"]
+  readonly gossip: PacketCaptureThreadConfig["gossip"]
   readonly logLevel: LogLevel
 }
 
@@ -34,7 +34,7 @@ export function createPacketCaptureHandler(
   system: ActorSystem,
   { isAllowed, gossip, logLevel }: CaptureOptions,
 ): HttpHandler {
-  const config: CaptureThreadConfig = { gossip, logLevel, descriptors: createFileDescriptorTable() }
+  const config: PacketCaptureThreadConfig = { gossip, logLevel, descriptors: createFileDescriptorTable() }
   const thread = { kind: "module", url: getThreadModuleUrl("capture"), config } as const
   const actor = isAllowed
     ? system.spawn({ id: "capture", actor: captureThreadSupervisorActor, config: { thread } })

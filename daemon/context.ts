@@ -2,7 +2,7 @@ import fs from "node:fs"
 import pkg from "../package.json" with { type: "json" }
 import type { Log } from "../supervision/actor.ts"
 import { UserError } from "../common/user-error.ts"
-import { type Flag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
+import { type CommandLineFlag, type FlagValues, formatFlagHelp, parseFlags } from "./flags/parse.ts"
 import { type TlsSettings, parseTlsSettings } from "./flags/tls.ts"
 import { isLogLevel, createJsonLogger, type LogLevel } from "./logging.ts"
 import { setFatalErrorLogger } from "./fatal.ts"
@@ -41,7 +41,7 @@ export interface DaemonContext {
 export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
   readonly description: string
-  readonly flags: readonly Flag[]
+  readonly flags: readonly CommandLineFlag[]
   readonly healthHost: string
 }
 

@@ -1,17 +1,17 @@
 import type {
   AllocatorMessage,
   AllocatorMetrics,
-  StatusWriterMessage,
-  StatusWriterMetrics,
+  ServiceStatusWriterMessage,
+  ServiceStatusWriterMetrics,
 } from "../actors/allocator/messages.ts"
 import { type ControllerCommand, controllerActor } from "../actors/controller.ts"
-import { deadNodesActor } from "../actors/dead-nodes/dead-nodes.ts"
+import { deadNodeDetectorActor } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesStatusRequest, DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { HelmResourceReconciler } from "../kubernetes/client/chart-resources.ts"
 import { systemClock } from "../kubernetes/client/time.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
-import { createRealEnvironment } from "../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { UserError } from "../common/user-error.ts"
@@ -20,12 +20,12 @@ import {
   type ActiveControllerMetrics,
   exportControllerK8sClientMetrics,
   exportControllerMetrics,
-  listControllerWorkQueues,
+  listControllerQueueMetrics,
   exportLeaderMetrics,
 } from "./metrics/controller.ts"
 import { startEventHistory } from "./history.ts"
 import { ensureGossipKeySecret } from "./gossip-key.ts"
-import { exportDeadNodeMetrics, readDeadNodeOptions } from "./dead-nodes.ts"
+import { exportDeadNodeMetrics, parseDeadNodeFlags } from "./dead-nodes.ts"
 import { restrictWritesToLeader, createControllerLeadership } from "./leadership.ts"
 import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
 import { runDaemonUntilStopped, connectToCluster } from "./run.ts"
@@ -57,7 +57,7 @@ const standByWithinMs = 20_000
 export async function runController(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const mode = readWebhookMode(flags)
-  const deadNodes = readDeadNodeOptions(flags)
+  const deadNodes = parseDeadNodeFlags(flags)
   const retentionMs = parseRetentionMs(flags.text("address-retention"))
   const cluster = await connectToCluster(context)
   const gossipKey = ensureGossipKeySecret(cluster, context)
@@ -65,7 +65,7 @@ export async function runController(context: DaemonContext): Promise<number> {
   setInterval(() => api.checkConnection(), apiHealthCheckMs).unref()
   const system = startActorSystem({
     name: "controller",
-    environment: createRealEnvironment(),
+    environment: createRealActorEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
@@ -80,7 +80,7 @@ export async function runController(context: DaemonContext): Promise<number> {
     // Standby controllers watch too, so that their cache is already filled when they become the leader.
     api.watch({ services: true, configuration: true }, { synced: () => (isSynced = true) })
     const isLeader = () => leadership.role() === "leader"
-    system.spawn({ id: "dead-nodes", actor: deadNodesActor, config: { api, ...deadNodes, isLeader } })
+    system.spawn({ id: "dead-nodes", actor: deadNodeDetectorActor, config: { api, ...deadNodes, isLeader } })
     const retention = {
       durationMs: retentionMs,
       store: openConfigMapStore(cluster, namespace, addressRetentionConfigMapName, log),
@@ -131,13 +131,14 @@ export async function runController(context: DaemonContext): Promise<number> {
           time: systemClock,
         })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
-  const writer = createActorRef<StatusWriterMessage>("/controller/writer")
+  const writer = createActorRef<ServiceStatusWriterMessage>("/controller/writer")
   const requestMetrics = <Reply>(replyTo: ActorRef<Reply>) => ({ kind: "metrics", replyTo }) as const
   const readAllocatorMetrics = async () =>
     isAllocator ? queryActor(system, allocator, requestMetrics<AllocatorMetrics>) : undefined
   const readLeaderMetrics = async (): Promise<ActiveControllerMetrics | undefined> => {
     const allocatorMetrics = await readAllocatorMetrics()
-    const writerMetrics = allocatorMetrics && (await queryActor(system, writer, requestMetrics<StatusWriterMetrics>))
+    const writerMetrics =
+      allocatorMetrics && (await queryActor(system, writer, requestMetrics<ServiceStatusWriterMetrics>))
     return allocatorMetrics && writerMetrics && { allocator: allocatorMetrics, writer: writerMetrics }
   }
   const readDeadNodes = async (node?: string) => {
@@ -173,7 +174,7 @@ export async function runController(context: DaemonContext): Promise<number> {
           if (leaderState) exportControllerMetrics(to, leaderState.allocator)
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(leaderState ? listControllerWorkQueues(leaderState) : []),
+            ...(leaderState ? listControllerQueueMetrics(leaderState) : []),
             toWorkQueueMetrics("PoolStatusController", writes.ipaddresspools),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
             ...(webhooks?.listWorkQueues() ?? []),

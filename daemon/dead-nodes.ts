@@ -1,4 +1,4 @@
-import type { DeadNodesConfig } from "../actors/dead-nodes/dead-nodes.ts"
+import type { DeadNodeDetectorConfig } from "../actors/dead-nodes/dead-nodes.ts"
 import type { DeadNodesStatus } from "../actors/dead-nodes/messages.ts"
 import { parseDurationMs } from "../common/duration.ts"
 import { UserError } from "../common/user-error.ts"
@@ -9,7 +9,7 @@ import { type MetricsExporter, toUnlabeledMetricSample } from "./metrics/exporte
  * Parses the `--dead-node-*` flags.
  * @throws {UserError} if one is invalid.
  */
-export function readDeadNodeOptions(flags: FlagValues): Pick<DeadNodesConfig, "shouldFence" | "limits"> {
+export function parseDeadNodeFlags(flags: FlagValues): Pick<DeadNodeDetectorConfig, "shouldFence" | "limits"> {
   const mode = flags.text("dead-node-endpoints")
   if (mode !== "report" && mode !== "fence")
     throw new UserError(`--dead-node-endpoints must be report or fence, got ${JSON.stringify(mode)}`)

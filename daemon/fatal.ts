@@ -19,7 +19,7 @@ const messages = [
  * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
  * @throws the error with which `running` rejects, after logging it.
  */
-export async function logFatalError(daemonExitCode: Promise<number>): Promise<number> {
+export async function awaitDaemonAndLogFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {
     return await daemonExitCode
   } catch (error) {

@@ -1,6 +1,11 @@
 import os from "node:os"
 import { historyEntryBudgetChars } from "../actors/history/entry-list.ts"
-import { type HistoryConfig, historyActor, historyMailbox, historyRef } from "../actors/history/history.ts"
+import {
+  type HistoryConfig,
+  historyActor,
+  historyActorMailboxLimits,
+  historyActorRef,
+} from "../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage, HistoryQuery } from "../actors/history/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { parsePrefix } from "../protocols/prefix.ts"
@@ -12,7 +17,7 @@ import type { DaemonContext } from "./context.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { HistoryFileWriter } from "./history-files.ts"
 import { type HttpHandlerResponse, type HttpHandler, textResponse } from "./http/serve.ts"
-import { exportHistoryMetrics } from "./metrics/components.ts"
+import { exportEventHistoryMetrics } from "./metrics/components.ts"
 import { queryActor, actorReplyTimeoutMs } from "./query-actor.ts"
 
 const maxWaitSeconds = 20
@@ -64,17 +69,17 @@ export function startEventHistory(
       ? undefined
       : new HistoryFileWriter(`${directory}/${component}.jsonl`, maxEntries * historyEntryBudgetChars, log)
   const config = omitUndefined<HistoryConfig>({ maxEntries, files })
-  system.spawn({ id: "history", actor: historyActor, config, mailbox: historyMailbox })
+  system.spawn({ id: "history", actor: historyActor, config, mailbox: historyActorMailboxLimits })
   // The history actor does not record the process start itself, because it would do so again each time it restarts.
   const started = { atMs: Date.now(), type: "started", version: pkg.version } as const
-  system.send(historyRef, { kind: "entry", entry: started })
+  system.send(historyActorRef, { kind: "entry", entry: started })
 
   async function respond(parameters: URLSearchParams): Promise<HttpHandlerResponse> {
     const parsed = parseQuery(parameters, name)
     if (typeof parsed === "string") return textResponse(parsed, 400)
     const { waitMs, ...query } = parsed
     const createRequest = (replyTo: ActorRef<HistoryPage>): HistoryCommand => ({ kind: "read", query, waitMs, replyTo })
-    const page = await queryActor(system, historyRef, createRequest, waitMs + actorReplyTimeoutMs)
+    const page = await queryActor(system, historyActorRef, createRequest, waitMs + actorReplyTimeoutMs)
     if (page === undefined) return textResponse("timed out reading the event history", 503)
     const { lines, ...rest } = page
     const header = JSON.stringify({ component, name, nowMs: Date.now(), subnets: listSubnets(), ...rest })
@@ -83,16 +88,16 @@ export function startEventHistory(
   }
 
   return {
-    ref: historyRef,
+    ref: historyActorRef,
     handler: ({ path, query }) => (path === "/debug/history" ? respond(query) : undefined),
     async exportMetrics(exporter) {
       const createRequest = (replyTo: ActorRef<HistoryMetrics>): HistoryCommand => ({ kind: "metrics", replyTo })
-      const counts = await queryActor(system, historyRef, createRequest)
-      if (counts !== undefined) exportHistoryMetrics(exporter, counts)
+      const counts = await queryActor(system, historyActorRef, createRequest)
+      if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
     },
     recordCrash(actor, reasons) {
       const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
-      system.send(historyRef, { kind: "entry", entry })
+      system.send(historyActorRef, { kind: "entry", entry })
     },
     async recordShutdown() {
       const createRequest = (replyTo: ActorRef<"written">): HistoryCommand => ({
@@ -100,7 +105,7 @@ export function startEventHistory(
         atMs: Date.now(),
         replyTo,
       })
-      await queryActor(system, historyRef, createRequest, stoppingWithinMs)
+      await queryActor(system, historyActorRef, createRequest, stoppingWithinMs)
     },
   }
 }

@@ -1,5 +1,5 @@
 import type { GossipKeyring } from "../cluster/messages.ts"
-import type { ClientClock } from "../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../kubernetes/client/time.ts"
 
 /**
  * The delay before a speaker starts to encrypt with a new gossip key. By then every speaker has that key, even a speaker that
@@ -17,7 +17,7 @@ type RotationStep = "installed" | "primary" | "complete"
 
 /** Rotates the gossip key in memberlist's three steps: install the new key, make it the primary key, remove the old key. */
 export class GossipKeyRotation {
-  readonly #time: Pick<ClientClock, "after">
+  readonly #time: Pick<ApiClientClock, "after">
   readonly #onChange: (keyring: GossipKeyring, step: RotationStep) => void
   #target: Uint8Array
   #keyring: GossipKeyring
@@ -25,7 +25,7 @@ export class GossipKeyRotation {
 
   constructor(
     initial: Uint8Array,
-    time: Pick<ClientClock, "after">,
+    time: Pick<ApiClientClock, "after">,
     onChange: (keyring: GossipKeyring, step: RotationStep) => void,
   ) {
     this.#target = initial

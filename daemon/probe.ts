@@ -1,16 +1,16 @@
-import type { ProbeReply } from "../actors/probe/messages.ts"
+import type { RunProbesReply } from "../actors/probe/messages.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ProbeRequestOptions, ProbeName } from "../diagnosis/observations.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import { type HttpHandler, jsonResponse, textResponse, type HttpHandlerResponse } from "./http/serve.ts"
-import { exportProbeRequestMetrics } from "./metrics/components.ts"
+import { exportDiagnosticProbeMetrics } from "./metrics/components.ts"
 import { SlidingWindowRateLimiter } from "../common/rate-window.ts"
 
 type RunProbes = (
   service: string,
   probes: readonly ProbeName[],
   targets: ProbeRequestOptions,
-) => Promise<ProbeReply | undefined>
+) => Promise<RunProbesReply | undefined>
 
 const maxPerSecond = 10
 
@@ -78,7 +78,7 @@ export class DiagnosticProbeHandler {
   }
 
   metrics(exporter: MetricsExporter): void {
-    exportProbeRequestMetrics(
+    exportDiagnosticProbeMetrics(
       exporter,
       [...this.#counts].map(([outcome, count]) => [[outcome], count]),
     )

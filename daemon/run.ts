@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { returnUnusedMemory } from "../io/unused-memory.ts"
+import { startReleasingUnusedMemory } from "../io/unused-memory.ts"
 import type { TokenAuthorizer } from "../kubernetes/client/access.ts"
 import type { ActorSystem } from "../supervision/system.ts"
 import { UserError } from "../common/user-error.ts"
@@ -55,7 +55,7 @@ export interface DaemonRunOptions {
 export async function runDaemonUntilStopped(options: DaemonRunOptions): Promise<number> {
   const { context, system } = options
   const { log } = context
-  if (process.platform === "linux" && context.simulation === undefined) returnUnusedMemory()
+  if (process.platform === "linux" && context.simulation === undefined) startReleasingUnusedMemory()
   try {
     openPorts(options)
     const shutdown = await Promise.race([context.shutdownRequested, waitForFailure(system)])

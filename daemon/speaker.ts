@@ -2,7 +2,7 @@ import { minArpNdpRateLimit } from "../actors/layer2/node-resources.ts"
 import { compileInterfacePattern, type InterfacePatternField } from "../actors/layer2/selection.ts"
 import type { DrainStatus } from "../actors/announcer/drain-messages.ts"
 import type { SpeakerMetrics, SpeakerStatus, SpeakerStatusQuery } from "../actors/announcer/messages.ts"
-import type { ProbeReply } from "../actors/probe/messages.ts"
+import type { RunProbesReply } from "../actors/probe/messages.ts"
 import type { AdvertisedRoutesReport } from "../actors/session/messages.ts"
 import { type SpeakerConfig, type SpeakerMessage, speakerActor } from "../actors/speaker.ts"
 import type { GossipCounters } from "../cluster/messages.ts"
@@ -13,7 +13,7 @@ import { disableParallelGc } from "../io/priority.ts"
 import { createTokenAuthorizer } from "../kubernetes/client/access.ts"
 import { createClusterApi } from "../kubernetes/client/cluster-api.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { createRealEnvironment } from "../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../supervision/real-environment.ts"
 import type { ActorRef } from "../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../supervision/system.ts"
 import type { FrrBackendApi } from "../config/frr-host.ts"
@@ -26,12 +26,12 @@ import type { BgpThreadConfig } from "./threads/bgp.ts"
 import type { GossipThreadConfig } from "./threads/gossip.ts"
 import type { Layer2ThreadConfig } from "./threads/layer2.ts"
 import { createFrrReadinessCheck } from "./frr/readiness.ts"
-import { createRealTimeDemotionCounter, readRealTimeDemotions } from "./threads/real-time.ts"
+import { createThreadPriorityLossCounter, readThreadPriorityLossCount } from "./threads/real-time.ts"
 import { getThreadModuleUrl } from "./threads/thread.ts"
 import type { LogLevel } from "./logging.ts"
 import type { DaemonContext } from "./context.ts"
-import { selectBgpBackend, connectFrrSidecar, createFrrThreadEntry } from "./bgp-backend.ts"
-import { checkMemoryLimit } from "./memory-limit.ts"
+import { selectBgpBackend, connectFrrSidecar, createFrrActorEntryPoint } from "./bgp-backend.ts"
+import { getLowMemoryLimitWarning } from "./memory-limit.ts"
 import { exportCommonDaemonMetrics, exportKubernetesEventMetrics, scrapeMetrics } from "./metrics/metrics.ts"
 import { createDrainHandler, createDrainStatusHandler } from "./drain.ts"
 import { DiagnosticProbeHandler } from "./probe.ts"
@@ -43,7 +43,7 @@ import { createPacketCaptureHandler } from "./capture.ts"
 import { startEventHistory } from "./history.ts"
 import { loadGossipSecret } from "./gossip-secret.ts"
 import { readExcludedInterfaces, readMemberlistSettings } from "./speaker-files.ts"
-import { exportSpeakerMetrics, listSpeakerWorkQueues } from "./metrics/speaker.ts"
+import { exportSpeakerMetrics, listSpeakerQueueMetrics } from "./metrics/speaker.ts"
 import { exportWorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { addressProbeActor } from "../actors/address-probe/address-probe.ts"
 import { addressProbeConfigMapName } from "../config/address-probes.ts"
@@ -62,7 +62,7 @@ const apiHealthCheckMs = 2_000
 const probedWithinMs = 29_000
 
 /** Counts how often each time-critical thread has lost its real-time priority. */
-const stepDowns = { layer2: createRealTimeDemotionCounter(), bfd: createRealTimeDemotionCounter() }
+const stepDowns = { layer2: createThreadPriorityLossCounter(), bfd: createThreadPriorityLossCounter() }
 
 /**
  * Runs the speaker until it stops, and returns the exit code.
@@ -72,7 +72,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const { flags, log, namespace } = context
   const nodeName = flags.text("node-name")
   if (nodeName === "") throw new UserError("must specify --node-name or METALLB_NODE_NAME")
-  const memoryWarning = checkMemoryLimit(process.constrainedMemory())
+  const memoryWarning = getLowMemoryLimitWarning(process.constrainedMemory())
   if (memoryWarning !== undefined) log.error(memoryWarning, { op: "startup" })
   const backend = selectBgpBackend(process.env["METALLB_BGP_TYPE"], flags, namespace)
   disableParallelGc()
@@ -107,7 +107,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
     api.frrK8s({ namespace: frrK8sNamespace, nodeName }).desire(undefined)
   const system = startActorSystem({
     name: "speaker",
-    environment: context.simulation?.environment ?? createRealEnvironment(),
+    environment: context.simulation?.environment ?? createRealActorEnvironment(),
     log,
     crashed: (...crash) => history.recordCrash(...crash),
   })
@@ -159,7 +159,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
   const frrReadiness = frr && createFrrReadinessCheck(systemClock)
   const queryDrainStatus = () => querySpeaker<DrainStatus>((replyTo) => ({ kind: "drain-status", replyTo }))
   const probeEndpoint = new DiagnosticProbeHandler((service, probeNames, targets) =>
-    querySpeaker<ProbeReply>(
+    querySpeaker<RunProbesReply>(
       (replyTo) => ({ kind: "run-probes", service, probeNames, targets, replyTo }),
       probedWithinMs,
     ),
@@ -194,11 +194,11 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
           }
           exportThreadPriorityMetrics(
             to,
-            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readRealTimeDemotions(counter)]),
+            Object.entries(stepDowns).map(([thread, counter]) => [[thread], readThreadPriorityLossCount(counter)]),
           )
           const writes = api.writeCounts()
           exportWorkQueueMetrics(to, [
-            ...(metrics ? listSpeakerWorkQueues(metrics) : []),
+            ...(metrics ? listSpeakerQueueMetrics(metrics) : []),
             toWorkQueueMetrics("servicel2status", writes.servicel2statuses),
             toWorkQueueMetrics("servicebgpstatus", writes.servicebgpstatuses),
             toWorkQueueMetrics("ConfigurationStateController", writes.configurationstates),
@@ -279,7 +279,7 @@ function configureBgpThreads(
   frr: FrrBackendApi | undefined,
   logLevel: LogLevel,
 ): Pick<SpeakerConfig["threads"], "bgp" | "bfd"> {
-  if (frr !== undefined) return { bgp: createFrrThreadEntry(frr) }
+  if (frr !== undefined) return { bgp: createFrrActorEntryPoint(frr) }
   const bgp: BgpThreadConfig = { logLevel }
   const bfd: BfdThreadConfig = { logLevel, descriptors: createFileDescriptorTable(), stepDowns: stepDowns.bfd }
   return { bgp: createThreadEntry("bgp", bgp), bfd: createThreadEntry("bfd", bfd) }

@@ -2,7 +2,7 @@ import { UserError } from "../common/user-error.ts"
 import { exitCode } from "../common/exit-code.ts"
 import { printError } from "../common/output.ts"
 import { type DaemonContext, initializeDaemon, type DaemonDefinition } from "./context.ts"
-import { logFatalError } from "./fatal.ts"
+import { awaitDaemonAndLogFatalError } from "./fatal.ts"
 
 export interface DaemonProgram extends DaemonDefinition {
   /** Runs until shutdown, and returns the exit code. */
@@ -15,7 +15,7 @@ export interface DaemonProgram extends DaemonDefinition {
 export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.
-    process.exit(await logFatalError(runDaemon(program, args)))
+    process.exit(await awaitDaemonAndLogFatalError(runDaemon(program, args)))
   } catch (error) {
     if (!(error instanceof UserError)) throw error
     printError(`troupe: ${error.message}`)

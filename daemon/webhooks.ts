@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises"
 import type { CertificateWithKey } from "../kubernetes/certificates/certificates.ts"
-import { rotateCertificates } from "../kubernetes/certificates/rotation.ts"
+import { startCertificateRotation } from "../kubernetes/certificates/rotation.ts"
 import type { ApiServerClient } from "../kubernetes/client/cluster.ts"
 import { createWebhookHandler } from "../kubernetes/webhooks/handler.ts"
 import type { Log } from "../supervision/actor.ts"
@@ -11,7 +11,7 @@ import { watchCertificateFiles } from "./http/certificate-files.ts"
 import type { MetricsExporter } from "./metrics/exporter.ts"
 import type { RetryingHttpListener } from "./http/ports.ts"
 import { type HttpRequestHead, serveHttp } from "./http/serve.ts"
-import { type InstrumentedWebhooks, instrumentWebhooks } from "./metrics/webhook.ts"
+import { type WebhookHandlersWithMetrics, wrapWebhooksWithMetrics } from "./metrics/webhook.ts"
 import { type WorkQueueMetrics, toWorkQueueMetrics } from "./metrics/work.ts"
 import { exportWebhookOutcomeMetrics } from "./metrics/components.ts"
 
@@ -76,7 +76,7 @@ export function startWebhooks(
     path,
     contentType: header("content-type"),
   })
-  const instrumented = instrumentWebhooks(
+  const instrumented = wrapWebhooksWithMetrics(
     (request) => handlers.handle({ ...toWebhookHead(request), body: request.body }),
     (head) => handlers.refuseByHead(toWebhookHead(head)),
   )
@@ -107,7 +107,7 @@ function startRotation(
   log: Log,
 ) {
   log.info("setting up cert rotation", { op: "startup", action: "setting up cert rotation" })
-  return rotateCertificates({
+  return startCertificateRotation({
     cluster,
     namespace,
     secretName: flags.text("webhook-secret"),
@@ -120,7 +120,7 @@ function startRotation(
 /** Returns a function that sets the webhook server's certificate. The first call also opens the webhook port. */
 function createWebhookPort(
   { flags, tls: settings, ports, log }: Pick<DaemonContext, "flags" | "tls" | "ports" | "log">,
-  { handler, refuse }: InstrumentedWebhooks,
+  { handler, refuse }: WebhookHandlersWithMetrics,
 ): (pair: CertificateWithKey) => void {
   const bodies = { limitBytes: bodyLimitBytes, budgetBytes: bodyBudgetBytes, refuse }
   const at = { host: "0.0.0.0", port: flags.number("webhook-port"), bodies }

@@ -1,11 +1,11 @@
-import type { SilentNodesResult } from "../cluster/node-watch/watch.ts"
+import type { NodeProbeFindings } from "../cluster/node-watch/watch.ts"
 import type { Verdict } from "./verdict.ts"
 
 /** Everything that the controller considers when it decides whether to declare a node dead. */
 export interface DeadNodeEvidence {
   readonly node: string
   /** The speakers' current reports of responsive and unresponsive nodes, by the name of the reporting node. */
-  readonly reports: ReadonlyMap<string, SilentNodesResult>
+  readonly reports: ReadonlyMap<string, NodeProbeFindings>
   /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
   readonly late: ReadonlySet<string>
   /** All nodes of the cluster. */
@@ -18,7 +18,7 @@ export interface DeadNodeEvidence {
   readonly isLeaseRenewed: boolean
   /** How long this controller has been connected to the API server without a gap. */
   readonly connectedForMs: number
-  readonly limits: DeadNodeLimits
+  readonly limits: DeadNodeDeclarationLimits
 }
 
 /** The state of a Node according to Kubernetes, as far as it affects whether the node is declared dead. */
@@ -29,7 +29,7 @@ export interface KubernetesNodeStatus {
 }
 
 /** The configured limits on how soon and how many nodes the controller may declare dead. */
-export interface DeadNodeLimits {
+export interface DeadNodeDeclarationLimits {
   /** How long a node must stay unresponsive, after the speakers have detected that, before it is declared dead. */
   readonly afterMs: number
   /** The maximum number of nodes that may count as dead at once. The effective limit is at most a third of all nodes. */
@@ -66,7 +66,7 @@ const minConnectedMs = 10_000
  * Decides whether a node is dead. Any evidence that the node is alive wins, because a wrong verdict removes healthy Pods, whereas
  * Kubernetes detects a dead node by itself after about 40 s.
  */
-export function decideDeadNode(evidence: DeadNodeEvidence): DeadNodeVerdict {
+export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVerdict {
   const { node, nodes, dead, limits } = evidence
   const decideNotDead = (...reasons: readonly DeadNodeReason[]): DeadNodeVerdict => ({ decision: "not-dead", reasons })
   const known = nodes.get(node)

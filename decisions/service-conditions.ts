@@ -47,7 +47,7 @@ export const reachableCondition: ServiceConditionDefinition = {
 }
 
 /** One speaker's finding about a Service. */
-export interface SpeakerFinding extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
+export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
    * True if the finding was reported after this controller started. An older finding may come from a node that no longer exists,
    * so it can keep an existing condition set, but cannot set a new one.
@@ -59,7 +59,7 @@ export interface SpeakerFinding extends Pick<DetectedServiceProblem, "reason" | 
 export function decideServiceCondition(
   { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   currentCondition: ServiceCondition | undefined,
-  findings: readonly SpeakerFinding[],
+  findings: readonly SpeakerProblemReport[],
 ): ServiceCondition | undefined {
   const isCurrent = currentCondition?.status === status
   const byReason = Map.groupBy(findings, ({ reason }) => reason)

@@ -4,17 +4,17 @@ import { stringify } from "yaml"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
 import { formatCrdYaml } from "../kubernetes/resources/yaml.ts"
 import {
-  toCrdTemplate,
-  toExcludeInterfacesTemplate,
-  toDeadNodeFencingRbacTemplate,
-  toRolesTemplate,
-  toWebhooksTemplate,
+  toCrdHelmTemplate,
+  toExcludedInterfacesHelmTemplate,
+  toNodeFencingRbacHelmTemplate,
+  toRbacHelmTemplate,
+  toWebhooksHelmTemplate,
 } from "./chart-templates.ts"
 import pkg from "../package.json" with { type: "json" }
 import { placeholderImageRepository } from "./image/repository.ts"
-import { renderHelmValuesPage } from "./values-page.ts"
+import { renderHelmValuesDocsPage } from "./values-page.ts"
 import { buildHelmValueKeyTree, buildHelmValuesSchema } from "./values-schema.ts"
-import { renderMetricsPage } from "./metrics-page.ts"
+import { renderMetricsDocsPage } from "./metrics-page.ts"
 
 /** Returns the text of every generated file, by its path relative to `deploy/`. */
 export function generateDeployFiles(): ReadonlyMap<string, string> {
@@ -23,7 +23,7 @@ export function generateDeployFiles(): ReadonlyMap<string, string> {
   for (const definition of customResourceDefinitions) {
     const { plural } = definition.spec.names
     files.set(getDefinitionPath(plural), formatCrdYaml(definition))
-    files.set(`chart/templates/definitions/${plural}.yaml`, toCrdTemplate(formatCrdYaml(definition)))
+    files.set(`chart/templates/definitions/${plural}.yaml`, toCrdHelmTemplate(formatCrdYaml(definition)))
   }
   files.set("kustomization.yaml", renderKustomization())
   files.set("chart/files/dashboard.json", `${JSON.stringify(buildGrafanaDashboard(), null, 2)}\n`)
@@ -32,14 +32,14 @@ export function generateDeployFiles(): ReadonlyMap<string, string> {
   const schema = buildHelmValuesSchema(readSource("chart/values.yaml"))
   files.set("chart/values.schema.json", `${JSON.stringify(schema, null, 2)}\n`)
   files.set("chart/files/known-keys.json", `${JSON.stringify(buildHelmValueKeyTree(schema), null, 2)}\n`)
-  files.set("../docs/metrics.md", renderMetricsPage())
-  files.set("../docs/values.md", renderHelmValuesPage(readSource("chart/values.yaml")))
-  files.set("chart/templates/roles.yaml", toRolesTemplate(readSource("rbac.yaml")))
-  files.set("chart/templates/fence-dead-nodes.yaml", toDeadNodeFencingRbacTemplate(readSource("fence-dead-nodes.yaml")))
-  files.set("chart/templates/webhooks.yaml", toWebhooksTemplate(readSource("webhooks.yaml")))
+  files.set("../docs/metrics.md", renderMetricsDocsPage())
+  files.set("../docs/values.md", renderHelmValuesDocsPage(readSource("chart/values.yaml")))
+  files.set("chart/templates/roles.yaml", toRbacHelmTemplate(readSource("rbac.yaml")))
+  files.set("chart/templates/fence-dead-nodes.yaml", toNodeFencingRbacHelmTemplate(readSource("fence-dead-nodes.yaml")))
+  files.set("chart/templates/webhooks.yaml", toWebhooksHelmTemplate(readSource("webhooks.yaml")))
   files.set(
     "chart/templates/exclude-interfaces.yaml",
-    toExcludeInterfacesTemplate(readSource("exclude-interfaces.yaml")),
+    toExcludedInterfacesHelmTemplate(readSource("exclude-interfaces.yaml")),
   )
   return files
 }

@@ -1,8 +1,8 @@
 import { exportDeadNodeMetrics } from "../daemon/dead-nodes.ts"
 import { HttpListenerSet } from "../daemon/http/ports.ts"
 import {
-  exportHistoryMetrics,
-  exportProbeRequestMetrics,
+  exportEventHistoryMetrics,
+  exportDiagnosticProbeMetrics,
   exportThreadPriorityMetrics,
   exportWebhookOutcomeMetrics,
   exportGossipMetrics,
@@ -15,7 +15,7 @@ import {
   exportKubernetesEventMetrics,
 } from "../daemon/metrics/metrics.ts"
 import { exportSpeakerMetrics } from "../daemon/metrics/speaker.ts"
-import { instrumentWebhooks } from "../daemon/metrics/webhook.ts"
+import { wrapWebhooksWithMetrics } from "../daemon/metrics/webhook.ts"
 import { exportWorkQueueMetrics } from "../daemon/metrics/work.ts"
 
 /**
@@ -35,7 +35,7 @@ function exportShared(to: MetricsExporter): void {
   for (const exportTo of [
     exportK8sClientMetrics,
     exportKubernetesEventMetrics,
-    exportHistoryMetrics,
+    exportEventHistoryMetrics,
     exportWorkQueueMetrics,
   ])
     exportTo(to, stub)
@@ -50,14 +50,14 @@ function exportController(to: MetricsExporter): void {
     exportWebhookOutcomeMetrics,
   ])
     exportTo(to, stub)
-  instrumentWebhooks(stub, stub).exportMetrics(to)
+  wrapWebhooksWithMetrics(stub, stub).exportMetrics(to)
 }
 
 function exportSpeaker(to: MetricsExporter): void {
   for (const exportTo of [
     exportSpeakerMetrics,
     exportGossipMetrics,
-    exportProbeRequestMetrics,
+    exportDiagnosticProbeMetrics,
     exportThreadPriorityMetrics,
   ])
     exportTo(to, stub)
@@ -76,7 +76,7 @@ const formatTable = (rows: ReadonlySet<string>) =>
   ["| Metric | Type | Labels | Description |", "|---|---|---|---|", ...[...rows].toSorted()].join("\n")
 
 /** Returns `docs/metrics.md`, generated from the daemons' own exporters. */
-export function renderMetricsPage(): string {
+export function renderMetricsDocsPage(): string {
   const shared = collectRows(exportShared)
   return `# Metrics
 

@@ -7,7 +7,7 @@ interface Node {
 }
 
 /** Generates docs/values.md from the defaults and comments in `values.yaml`. */
-export function renderHelmValuesPage(valuesYaml: string): string {
+export function renderHelmValuesDocsPage(valuesYaml: string): string {
   const { properties = {} } = buildHelmValuesSchema(valuesYaml) as Node
   const values = parse(valuesYaml) as Readonly<Record<string, unknown>>
   const sections: string[] = []

@@ -1,7 +1,7 @@
 import { isMap, isScalar, isSeq, parseDocument, type YAMLMap } from "yaml"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { TypedSchema as CrdSchema } from "../config/resources/schema.ts"
-import { specSchemas } from "../config/resources/specs.ts"
+import { specSchemasByKind } from "../config/resources/specs.ts"
 
 type Schema = Readonly<Record<string, unknown>>
 
@@ -95,12 +95,12 @@ const constraints: Readonly<Record<string, Schema>> = {
     ...nullable("array"),
     items: { type: "string", pattern: "^[0-9a-fA-F.:]+(/[0-9]+| *- *[0-9a-fA-F.:]+)$" },
   },
-  ipAddressPools: buildResourceListSchema(specSchemas.IPAddressPool),
-  l2Advertisements: buildResourceListSchema(specSchemas.L2Advertisement),
-  bgpAdvertisements: buildResourceListSchema(specSchemas.BGPAdvertisement),
-  bgpPeers: buildResourceListSchema(specSchemas.BGPPeer),
-  bfdProfiles: buildResourceListSchema(specSchemas.BFDProfile),
-  communities: buildResourceListSchema(specSchemas.Community),
+  ipAddressPools: buildResourceListSchema(specSchemasByKind.IPAddressPool),
+  l2Advertisements: buildResourceListSchema(specSchemasByKind.L2Advertisement),
+  bgpAdvertisements: buildResourceListSchema(specSchemasByKind.BGPAdvertisement),
+  bgpPeers: buildResourceListSchema(specSchemasByKind.BGPPeer),
+  bfdProfiles: buildResourceListSchema(specSchemasByKind.BFDProfile),
+  communities: buildResourceListSchema(specSchemasByKind.Community),
   logLevel: oneOf("all", "debug", "info", "warn", "error", "none", ""),
   pullPolicy: oneOf("Always", "IfNotPresent", "Never", ""),
   "tls.minVersion": oneOf("VersionTLS10", "VersionTLS11", "VersionTLS12", "VersionTLS13", ""),

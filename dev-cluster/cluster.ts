@@ -3,7 +3,7 @@ import { lockLab, cleanUpAndUnlockLab } from "../lab/lock.ts"
 import { getKubeconfigPath } from "../lab/layout.ts"
 import { readNodeMacs } from "../lab/network.ts"
 import { type ProcessSupervisor, type SupervisedProgram, createProcessSupervisor } from "../lab/processes.ts"
-import { defineBirdProgram } from "../lab/router.ts"
+import { prepareBirdRouterCommand } from "../lab/router.ts"
 import { type ProgramRunResult, runProgram, createCleanupFunction } from "../lab/run.ts"
 import { awaitUnlessAborted, pollUntil } from "../lab/wait.ts"
 import { getClusterBinaryPath, areClusterBinariesBuilt } from "./programs/build.ts"
@@ -14,7 +14,7 @@ import { writeImageArchives } from "./images.ts"
 import { type DevClusterLayout, createDevClusterLayout, type DevClusterNode } from "./layout.ts"
 import { buildClusterNetwork } from "./network.ts"
 import { findNodeInitPid, prepareNodeProcess, removeNodeCgroups } from "./node.ts"
-import { resetNetworkState, routeClientToApiServer } from "./stacked.ts"
+import { resetHostNetworkState, routeClientToApiServer } from "./stacked.ts"
 
 /** A running Kubernetes cluster, with a client host and a router. */
 export interface DevCluster extends ClusterAdminClient {
@@ -81,7 +81,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
     undo.push(() => proxy.close())
     const controlPlane = await startControlPlane(layout, processes, proxy.port, stacked)
     proxy.open(controlPlane.server)
-    processes.start(defineBirdProgram(layout))
+    processes.start(prepareBirdRouterCommand(layout))
 
     const images = `${layout.directory}/images`
     await awaitUnlessStopped(writeImageArchives(images, { hasFrr: options.frr === true }))
@@ -136,7 +136,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
       async powerOn(host) {
         const bootedMs = Date.now()
         const hosts = layout.nodes.filter(({ name }) => name === host)
-        if (stacked) await Promise.all(hosts.map(resetNetworkState))
+        if (stacked) await Promise.all(hosts.map(resetHostNetworkState))
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)

@@ -2,16 +2,16 @@ import path from "node:path"
 import { Command } from "commander"
 import { UserError } from "../common/user-error.ts"
 import { waitForArpReply, type DualStackAddresses } from "../lab/actions.ts"
-import { runUnattendedScenario } from "../lab/command.ts"
+import { runNonInteractiveLabScenario } from "../lab/command.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
-import { systemNamespace } from "../lab/objects.ts"
+import { labInstallNamespace } from "../lab/objects.ts"
 import { awaitUnlessAborted } from "../lab/wait.ts"
 import { parseKeyPresses } from "../ui/terminal/terminal.ts"
 import { getClusterBinaryPath } from "./programs/build.ts"
 import { type DevCluster, startDevCluster } from "./cluster.ts"
 import { runClusterDemo } from "./demo.ts"
 import { findMissingDevClusterRequirements } from "./requirements.ts"
-import { stackedControlPlanePackages } from "./stacked.ts"
+import { stackedControlPlaneDebianPackages } from "./stacked.ts"
 import {
   createDemoService,
   buildDemoDeployment,
@@ -38,7 +38,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
     throw new UserError(`Unknown script "${script}". Available: demo.`)
   }
   if (script !== undefined && !troupe) throw new UserError("--script cannot be used with --no-troupe")
-  const missing = await findMissingDevClusterRequirements(stacked ? stackedControlPlanePackages : {})
+  const missing = await findMissingDevClusterRequirements(stacked ? stackedControlPlaneDebianPackages : {})
   if (missing !== undefined) throw new UserError(`the cluster ${missing}`)
 
   const stopped = new AbortController()
@@ -60,7 +60,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
         await provision(cluster, report)
         await runClusterDemo(cluster, console.log)
       }
-      return await runUnattendedScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
+      return await runNonInteractiveLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
       report("taking the cluster down …")
       await cluster.stop()
@@ -150,7 +150,7 @@ function formatHints({ layout, kubeconfig }: DevCluster, { ipv4, ipv6 }: DualSta
 export KUBECONFIG=${kubeconfig}
 
 look around     kubectl get nodes,pods,services -A -o wide
-ask a speaker   kubectl -n ${systemNamespace} exec ${speakerDaemonSet} -- /troupe status
+ask a speaker   kubectl -n ${labInstallNamespace} exec ${speakerDaemonSet} -- /troupe status
 be the client   ${client} curl http://${ipv4}/
                 ${client} curl -g http://[${ipv6}]/
 ask the router  birdc -s ${layout.directory}/bird.ctl show route
@@ -167,7 +167,7 @@ async function formatInstallHints({ layout, kubeconfig }: DevCluster): Promise<s
 export KUBECONFIG=${kubeconfig}
 export PATH=$PATH:${path.dirname(await getClusterBinaryPath("helm"))}
 
-install Troupe  helm install metallb deploy/chart --namespace ${systemNamespace} --create-namespace --wait
+install Troupe  helm install metallb deploy/chart --namespace ${labInstallNamespace} --create-namespace --wait
 for your pool   ${layout.subnets.layer2} and ${layout.subnets.layer2v6} are free
 add a Service   kubectl expose deployment hello --type=LoadBalancer --port=80
 be the client   ip netns exec ${layout.client.namespace} curl http://ADDRESS/

@@ -3,14 +3,14 @@ import path from "node:path"
 import { type LabHost, getKubeconfigPath } from "../lab/layout.ts"
 import type { ProcessSupervisor, SupervisedProgram } from "../lab/processes.ts"
 import {
-  adminUser,
+  apiServerAdminUser,
   buildApiServerArguments,
   writeApiServerCredentials,
   writeKubeconfig,
 } from "./programs/api-server.ts"
 import { getClusterBinaryPath } from "./programs/build.ts"
 import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
-import { withParentDeathSignal } from "./process.ts"
+import { wrapCommandToDieWithParent } from "./process.ts"
 import {
   apiServerPort,
   buildEtcdArguments,
@@ -53,7 +53,7 @@ export async function startControlPlane(
   const authority = `${directory}/certificates/apiserver.crt`
   fs.mkdirSync(directory)
   const tokens = writeApiServerCredentials(directory, [
-    adminUser,
+    apiServerAdminUser,
     ...[managerUser, schedulerUser, proxyUser].map((name) => ({ name })),
     ...cluster.nodes.map((node) => ({ name: getNodeUser(node), group: "system:nodes" })),
   ])
@@ -62,7 +62,7 @@ export async function startControlPlane(
     return `--kubeconfig=${file}`
   }
   // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
-  writeUserKubeconfig(getKubeconfigPath(cluster), adminUser.name, `https://localhost:${localPort}`)
+  writeUserKubeconfig(getKubeconfigPath(cluster), apiServerAdminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {
     await writeSharedApiServerCertificate(`${directory}/certificates`, [cluster.controlPlane, ...hosts])
@@ -74,7 +74,7 @@ export async function startControlPlane(
   const defineProgram = (host: LabHost, name: string, args: readonly string[]): SupervisedProgram => {
     // API servers name their Leases after the host, so each needs its own host name.
     const withHostName = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host.name]
-    const command = withParentDeathSignal("unshare", [
+    const command = wrapCommandToDieWithParent("unshare", [
       ...withHostName,
       name === "etcd" ? name : `${binaries}/${name}`,
       ...args,

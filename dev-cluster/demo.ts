@@ -1,7 +1,7 @@
 import { UserError } from "../common/user-error.ts"
 import * as actions from "../lab/actions.ts"
-import { type ScenarioStepRunner, createScenarioStepRunner, runCreateServiceStep } from "../lab/demo.ts"
-import { curl } from "../lab/client.ts"
+import { type DemoStepRunner, createDemoStepRunner, runServiceCreationDemoStep } from "../lab/demo.ts"
+import { curlFromLabClient } from "../lab/client.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { DevCluster } from "./cluster.ts"
 import { type HttpPollingClient, startHttpPollingClient } from "./polling-client.ts"
@@ -13,13 +13,13 @@ import { createDemoService, restartSpeakers } from "./troupe.ts"
  * @throws {UserError} at the first step that fails.
  */
 export async function runClusterDemo(cluster: DevCluster, report: (line: string) => void): Promise<void> {
-  const step = createScenarioStepRunner(report)
+  const step = createDemoStepRunner(report)
   const nodes = cluster.layout.nodes.map(({ name }) => name)
-  const web = await runCreateServiceStep(step, cluster, createDemoService, "web")
+  const web = await runServiceCreationDemoStep(step, cluster, createDemoService, "web")
   for (const ip of [web.ipv4, web.ipv6]) {
-    await step(`curl ${ip} from the client is answered by Pods on`, () => waitForAllBackends(cluster, ip))
+    await step(`curl ${ip} from the client is answered by Pods on`, () => waitForResponsesFromAllNodes(cluster, ip))
   }
-  const shop = await runCreateServiceStep(step, cluster, createDemoService, "shop", "routed")
+  const shop = await runServiceCreationDemoStep(step, cluster, createDemoService, "shop", "routed")
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`the router has ${prefix} from`, () => actions.waitForBgpRoute(cluster, prefix, nodes))
@@ -33,17 +33,17 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
  * Sends requests until the Pod of every node has responded, and returns the node names.
  * @throws {UserError} after 60 s.
  */
-export function waitForAllBackends(cluster: DevCluster, ip: string): Promise<string> {
+export function waitForResponsesFromAllNodes(cluster: DevCluster, ip: string): Promise<string> {
   const nodes = cluster.layout.nodes.map(({ name }) => name)
   const responders = new Set<string>()
   return pollUntil(`answers from ${nodes.join(", ")} by ${ip}`, 60_000, async () => {
-    const { ok, text } = await curl(cluster.layout, ip, 1)
+    const { ok, text } = await curlFromLabClient(cluster.layout, ip, 1)
     if (ok) responders.add(text)
     return nodes.every((name) => responders.has(name)) && nodes.join(", ")
   })
 }
 
-async function runRollingRestart(cluster: DevCluster, step: ScenarioStepRunner, ips: readonly string[]): Promise<void> {
+async function runRollingRestart(cluster: DevCluster, step: DemoStepRunner, ips: readonly string[]): Promise<void> {
   const clients = ips.map((ip) => startHttpPollingClient(cluster.layout.client.namespace, ip))
   try {
     await step("requests during a rolling restart of the speakers", async () => {
@@ -62,7 +62,7 @@ function assertNoFailures(client: HttpPollingClient): string {
   return client.summary()
 }
 
-async function runPowerLoss(cluster: DevCluster, step: ScenarioStepRunner, ip: string): Promise<void> {
+async function runPowerLoss(cluster: DevCluster, step: DemoStepRunner, ip: string): Promise<void> {
   const leader = await step(`ARP responder for ${ip}`, () => actions.waitForArpReply(cluster, ip))
   await step(`power off ${leader}`, async () => {
     await cluster.powerOff(leader)

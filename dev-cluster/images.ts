@@ -1,5 +1,5 @@
 import fs from "node:fs"
-import { buildImage, supportedImagePlatforms } from "../deploy/image/image.ts"
+import { buildContainerImage, supportedImagePlatforms } from "../deploy/image/image.ts"
 import { buildLayerTar } from "../deploy/image/layer.ts"
 import { writeOciArchive } from "../deploy/image/oci.ts"
 import { getClusterBinaryPath } from "./programs/build.ts"
@@ -14,7 +14,7 @@ export async function writeImageArchives(directory: string, { hasFrr }: { readon
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"
   const platform = supportedImagePlatforms.find((known) => known.architecture === architecture)
   if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
-  await buildImage(`${directory}/troupe.tar`, [platform])
+  await buildContainerImage(`${directory}/troupe.tar`, [platform])
   if (hasFrr) await writeFrrImage(`${directory}/frr.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await getClusterBinaryPath("pause")), isExecutable: true }
   await writeOciArchive(`${directory}/pause.tar`, "troupe.invalid/pause:1", [

@@ -3,7 +3,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import type { SupervisedProgram } from "../lab/processes.ts"
 import type { DevClusterLayout, DevClusterNode } from "./layout.ts"
-import { withParentDeathSignal } from "./process.ts"
+import { wrapCommandToDieWithParent } from "./process.ts"
 
 const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 
@@ -33,7 +33,7 @@ export function prepareNodeProcess(
     IMAGES: imageDirectory,
   }
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`)
-  return { name: host.name, ...withParentDeathSignal("env", [...variables, script]) }
+  return { name: host.name, ...wrapCommandToDieWithParent("env", [...variables, script]) }
 }
 
 /** CNI configuration with one bridge per node. `network.ts` adds the routes between nodes. */

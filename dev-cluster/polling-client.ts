@@ -6,7 +6,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
 /** One request: when it was sent, and how it ended. */
-export interface PollingRequestResult {
+export interface HttpPollResult {
   /** The time at which the request was sent, on the `performance.now()` clock of the process that started the client. */
   readonly atMs: number
   readonly answer?: string
@@ -19,8 +19,8 @@ export interface PollingRequestResult {
 
 export interface HttpPollingClient {
   /** All completed requests, in order of completion. */
-  readonly results: readonly PollingRequestResult[]
-  failed(): readonly PollingRequestResult[]
+  readonly results: readonly HttpPollResult[]
+  failed(): readonly HttpPollResult[]
   /** Returns a line such as `189 requests to 192.0.2.200, 0 failed, 1 retried`. */
   summary(): string
   stop(): Promise<void>
@@ -39,9 +39,9 @@ const retriedErrors = ["ECONNRESET", "EHOSTUNREACH"]
 
 /** Starts a client in a network namespace that sends ten HTTP requests a second, each on a new connection. */
 export function startHttpPollingClient(namespace: string, ip: string): HttpPollingClient {
-  const results: PollingRequestResult[] = []
+  const results: HttpPollResult[] = []
   const child = forkInNetworkNamespace(namespace, fileURLToPath(import.meta.url), [ip])
-  child.on("message", ({ ms, ...result }: Omit<PollingRequestResult, "atMs"> & { ms: number }) => {
+  child.on("message", ({ ms, ...result }: Omit<HttpPollResult, "atMs"> & { ms: number }) => {
     results.push({ atMs: performance.now() - ms, ...result })
   })
   const failed = () => results.filter(({ error }) => error !== undefined)
@@ -60,9 +60,9 @@ export function startHttpPollingClient(namespace: string, ip: string): HttpPolli
  * Returns true if an earlier request from the same TCP source port failed. The conntrack entry of that request sends the new
  * request to the same Pod.
  */
-export const reusesFailedSourcePort = (
-  { sourcePort, atMs }: PollingRequestResult,
-  failed: readonly PollingRequestResult[],
+export const hasSourcePortOfFailedRequest = (
+  { sourcePort, atMs }: HttpPollResult,
+  failed: readonly HttpPollResult[],
 ): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
 /**
@@ -84,7 +84,7 @@ async function sendWithRetry(host: string): Promise<void> {
   process.send?.({ ms: performance.now() - startMs, ...last })
 }
 
-function sendRequest(host: string): Promise<Pick<PollingRequestResult, "answer" | "error" | "sourcePort">> {
+function sendRequest(host: string): Promise<Pick<HttpPollResult, "answer" | "error" | "sourcePort">> {
   return new Promise((resolve) => {
     let sourcePort: number | undefined
     const failed = (error: NodeJS.ErrnoException) =>

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from "node:child_process"
 import type { SupervisedProgram } from "../lab/processes.ts"
 
 /** Wraps a command so that the kernel kills it when this process ends. Needs `setpriv` of util-linux. */
-export const withParentDeathSignal = (
+export const wrapCommandToDieWithParent = (
   command: string,
   args: readonly string[],
 ): Pick<SupervisedProgram, "command" | "args"> => ({

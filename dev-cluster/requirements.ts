@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { isProgramInstalled } from "../lab/run.ts"
-import { findMissingBuildPrerequisite } from "./programs/build.ts"
+import { findMissingGoBuildPrerequisite } from "./programs/build.ts"
 
 /** The programs and files that the development cluster needs, with the Debian package that provides each. */
 const packages = {
@@ -31,5 +31,5 @@ export async function findMissingDevClusterRequirements(
     if (!exists) missing.push(inPackage)
   }
   if (missing.length > 0) return `needs the Debian packages ${missing.join(" ")}`
-  return findMissingBuildPrerequisite()
+  return findMissingGoBuildPrerequisite()
 }

@@ -11,7 +11,7 @@ export const apiServerPort = 6443
 /**
  * The additional programs, with their Debian packages, that are needed to run the control plane on the nodes (stacked topology).
  */
-export const stackedControlPlanePackages = { conntrack: "conntrack", openssl: "openssl" }
+export const stackedControlPlaneDebianPackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
  * Runs a shell script in a host's network namespace, and returns its output.
@@ -42,7 +42,7 @@ export async function routeClientToApiServer(
  * Clears a node's sockets, conntrack entries and kube-proxy rules, as a real reboot would. Killing its processes leaves them
  * behind.
  */
-export async function resetNetworkState(host: LabHost): Promise<void> {
+export async function resetHostNetworkState(host: LabHost): Promise<void> {
   await runShellOnHost(
     host,
     "ss --kill --tcp; nft delete table ip kube-proxy; nft delete table ip6 kube-proxy; conntrack --flush",

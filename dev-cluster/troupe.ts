@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url"
 import { getImageName } from "../deploy/image/image.ts"
-import { buildLabConfiguration, buildService, systemNamespace } from "../lab/objects.ts"
+import { buildLabConfiguration, buildLabServiceManifest, labInstallNamespace } from "../lab/objects.ts"
 import { getServiceIps } from "../lab/observe.ts"
 import { pollUntil } from "../lab/wait.ts"
 import type { LabKubernetesObject } from "../lab/kube.ts"
@@ -12,7 +12,7 @@ const chart = fileURLToPath(new URL("../deploy/chart", import.meta.url))
 const release = "metallb"
 /** The speakers' DaemonSet, as a kubectl argument. */
 export const speakerDaemonSet = `daemonset/${release}-speaker`
-const inSystem = ["--namespace", systemNamespace]
+const inSystem = ["--namespace", labInstallNamespace]
 const rolloutMs = 180_000
 
 /** Installs Troupe as a user does, and waits until it is ready. */
@@ -89,7 +89,7 @@ export function buildDemoDeployment(replicas: number): LabKubernetesObject {
 
 /** Creates a dual-stack LoadBalancer Service for the demo web servers, and waits until it has both addresses. */
 export async function createDemoService(cluster: DevCluster, name: string, pool?: string): Promise<DualStackAddresses> {
-  await cluster.apply([buildService(name, pool, true)])
+  await cluster.apply([buildLabServiceManifest(name, pool, true)])
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
     const found = JSON.parse(await cluster.kubectl(["get", "service", name, "--output=json"])) as LabKubernetesObject
     const [ipv4, ipv6] = getServiceIps(found)

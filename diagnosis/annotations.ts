@@ -1,4 +1,4 @@
-import { quoteText } from "../common/plain-text.ts"
+import { quoteUntrustedText } from "../common/plain-text.ts"
 import type { ServiceFacts } from "../config/facts.ts"
 import { deprecatedAnnotationPrefix } from "../decisions/allocation/request.ts"
 
@@ -17,8 +17,8 @@ export function findAnnotationWarnings({ annotations, labels }: ServiceFacts): r
   return [
     ...misspelt
       .slice(0, 5)
-      .map((key) => `the annotation ${quoteText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
-    ...misplaced.map((key) => `the label ${quoteText(key)} has no effect. It must be an annotation`),
+      .map((key) => `the annotation ${quoteUntrustedText(key)} is unknown and has no effect${suggestAnnotation(key)}`),
+    ...misplaced.map((key) => `the label ${quoteUntrustedText(key)} has no effect. It must be an annotation`),
   ]
 }
 

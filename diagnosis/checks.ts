@@ -1,13 +1,13 @@
-import type { DiagnosisFinding, ServiceCheck, CheckSubject } from "./diagnosis.ts"
+import type { DiagnosisFinding, ServiceDiagnosticCheck, DiagnosticCheckTarget } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
-import type { ObservationByProbe, ProbeResult, ProbeName } from "./observations.ts"
+import type { ProbeObservationsByName, ProbeResult, ProbeName } from "./observations.ts"
 
 /** Returns the result of one diagnostic probe on a node, or an error that says why the result is missing. */
 function getProbeResult<Name extends ProbeName>(
   { network }: DiagnosisInput,
   node: string,
   probeName: Name,
-): ProbeResult<ObservationByProbe[Name]> {
+): ProbeResult<ProbeObservationsByName[Name]> {
   const toFailure = (message: string) => ({ error: { reason: "failed", message } }) as const
   if (network.kind === "skipped") return toFailure(network.reason)
   const observed = network.observations.find(
@@ -21,7 +21,7 @@ export function getProbeObservation<Name extends ProbeName>(
   input: DiagnosisInput,
   node: string,
   probeName: Name,
-): ObservationByProbe[Name] | undefined {
+): ProbeObservationsByName[Name] | undefined {
   const answer = getProbeResult(input, node, probeName)
   return "observation" in answer ? answer.observation : undefined
 }
@@ -33,21 +33,24 @@ export function isProbeInapplicable(input: DiagnosisInput, node: string, probeNa
 }
 
 /** Builds a check that passed. `message` states the observation. */
-export const buildPassedCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const buildPassedCheck = (subject: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
   ...subject,
   result: "passed",
   message,
 })
 
 /** Builds a check that could not be completed. `message` states why. */
-export const buildUnknownCheck = (subject: CheckSubject, message: string): ServiceCheck => ({
+export const buildInconclusiveCheck = (subject: DiagnosticCheckTarget, message: string): ServiceDiagnosticCheck => ({
   ...subject,
   result: "unknown",
   message,
 })
 
 /** Builds a check that failed, with the finding that explains it. */
-export const buildFailedCheck = (subject: CheckSubject, finding: DiagnosisFinding): ServiceCheck => ({
+export const buildFailedCheck = (
+  subject: DiagnosticCheckTarget,
+  finding: DiagnosisFinding,
+): ServiceDiagnosticCheck => ({
   ...subject,
   result: "failed",
   message: finding.measured,
@@ -55,8 +58,12 @@ export const buildFailedCheck = (subject: CheckSubject, finding: DiagnosisFindin
 })
 
 /** Builds the result for something that cannot be tested from inside the cluster. `description` names it, as in "UDP port 53". */
-export const buildUntestableCheck = (subject: CheckSubject, description: string, message: string): ServiceCheck => ({
-  ...buildUnknownCheck(subject, message),
+export const buildUntestableCheck = (
+  subject: DiagnosticCheckTarget,
+  description: string,
+  message: string,
+): ServiceDiagnosticCheck => ({
+  ...buildInconclusiveCheck(subject, message),
   untestable: description,
 })
 
@@ -65,9 +72,9 @@ export function buildMissingProbeResultCheck(
   input: DiagnosisInput,
   node: string,
   probeName: ProbeName,
-  subject: CheckSubject,
-): ServiceCheck {
+  subject: DiagnosticCheckTarget,
+): ServiceDiagnosticCheck {
   const answer = getProbeResult(input, node, probeName)
   const reason = "observation" in answer ? "the result is incomplete" : answer.error.message
-  return buildUnknownCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
+  return buildInconclusiveCheck(subject, `the ${probeName} probe on ${node} did not complete (${reason})`)
 }

@@ -14,7 +14,7 @@ export interface DiagnosedClient {
 const maxAgeMs = 10 * 60_000
 
 /** Lists the hosts outside the cluster that recently sent ARP or NDP requests for the Service, the latest first. */
-export const listRecentClients = (input: DiagnosisInput): readonly ObservedClient[] =>
+export const listRecentArpNdpClients = (input: DiagnosisInput): readonly ObservedClient[] =>
   (getProbeObservation(input, input.announced.layer2?.node ?? "", "clients") ?? []).filter(
     ({ lastAgoMs }) => lastAgoMs < maxAgeMs,
   )
@@ -27,6 +27,6 @@ export function selectClientToDiagnose(input: DiagnosisInput): DiagnosedClient |
   if (input.client !== undefined) return { address: input.client, origin: "" }
   const arriving = getProbeObservation(input, input.announced.layer2?.node ?? "", "returnPath")?.arriving ?? []
   const routers = new Set(arriving.flatMap(({ sources }) => sources.map(({ gateway }) => gateway)))
-  const last = listRecentClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
+  const last = listRecentArpNdpClients(input).find(({ client }) => !client.includes(":") && !routers.has(client))
   return last && { address: last.client, origin: ` (it sent an ARP request ${formatElapsed(last.lastAgoMs)} ago)` }
 }

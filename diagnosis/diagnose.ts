@@ -1,27 +1,27 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { quoteText, toSingleLine } from "../common/plain-text.ts"
+import { quoteUntrustedText, toSingleLine } from "../common/plain-text.ts"
 import {
   type DiagnosisAdvice,
   type Diagnosis,
   type DiagnosisFinding,
-  type ServiceCheck,
+  type ServiceDiagnosticCheck,
   type DiagnosisStep,
   type DiagnosisStepName,
   diagnosisStepNames,
 } from "./diagnosis.ts"
-import { formatSummaryLine } from "./summary-line.ts"
-import { checkFlapping } from "./flapping.ts"
+import { formatServiceFailureSummary } from "./summary-line.ts"
+import { checkAnnouncementFlapping } from "./flapping.ts"
 import type { DiagnosisInput } from "./input.ts"
-import { planProbes, type ProbePlan } from "./plan.ts"
-import { isProbeInapplicable, getProbeObservation, buildUnknownCheck } from "./checks.ts"
+import { planDiagnosisProbes, type DiagnosisProbePlan } from "./plan.ts"
+import { isProbeInapplicable, getProbeObservation, buildInconclusiveCheck } from "./checks.ts"
 import { checkAddressAssignment } from "./steps/address.ts"
-import { checkAnnounced } from "./steps/announced.ts"
+import { checkServiceAnnounced } from "./steps/announced.ts"
 import { checkEndpoints } from "./steps/endpoints.ts"
 import { checkNeighborResolution, checkReachableCondition } from "./steps/resolution.ts"
 import { checkServicePortsReachable, checkSourceRanges } from "./steps/ingress.ts"
 import { checkReturnPath } from "./steps/return-path.ts"
 import { checkRoutesOnRouters } from "./steps/routes.ts"
-import { summarizeChecks, type CheckSummary } from "./summary.ts"
+import { summarizeDiagnosticChecks, type DiagnosticCheckSummary } from "./summary.ts"
 import { collectDiagnosisWarnings } from "./warnings.ts"
 import {
   listServiceAddresses,
@@ -32,7 +32,7 @@ import {
   selectSingularOrPlural,
 } from "./text.ts"
 
-type StepCheck = ServiceCheck & { readonly step: DiagnosisStepName }
+type StepCheck = ServiceDiagnosticCheck & { readonly step: DiagnosisStepName }
 
 const emptyFields = { steps: [], checks: [], evidence: [], candidates: [], fix: [], commands: [], warnings: [] }
 
@@ -49,12 +49,12 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   if (allocation.kind === "other-class")
     return reportUnmanaged(
       "loadBalancerClass",
-      allocation.serviceClass === "" ? "not set" : quoteText(allocation.serviceClass),
+      allocation.serviceClass === "" ? "not set" : quoteUntrustedText(allocation.serviceClass),
     )
 
-  const plan = planProbes(input)
+  const plan = planDiagnosisProbes(input)
   const checks = runChecks(input, plan).map((check) => ({ ...check, message: toSingleLine(check.message) }))
-  const summary = summarizeChecks(checks)
+  const summary = summarizeDiagnosticChecks(checks)
   const common = {
     ...emptyFields,
     service: service.key,
@@ -66,7 +66,8 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
   const failedAt = checks.findIndex(({ result }) => result === "failed")
   const finding = checks[failedAt]?.finding
   if (finding !== undefined) {
-    const isComplete = summarizeChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
+    const isComplete =
+      summarizeDiagnosticChecks(checks.slice(0, failedAt)).unknown.length === 0 && hasAllAnswers(input, plan)
     return { ...common, ...toCauseFields(service.key, finding, isComplete) }
   }
   return omitUndefined({
@@ -77,19 +78,19 @@ export function diagnose(input: DiagnosisInput): Diagnosis {
 }
 
 /** Returns the checks with causes before their symptoms: a dead endpoint or a wrong return path also fails the ingress probes. */
-function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[] {
+function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly StepCheck[] {
   const checks: StepCheck[] = []
-  const add = (step: DiagnosisStepName, more: readonly ServiceCheck[]) =>
+  const add = (step: DiagnosisStepName, more: readonly ServiceDiagnosticCheck[]) =>
     checks.push(...more.map((check) => ({ step, ...check })))
   const hasFailed = () => checks.some(({ result }) => result === "failed")
   add("address", checkAddressAssignment(input))
   if (hasFailed()) return checks
-  add("announced", [...checkAnnounced(input, plan), ...checkFlapping(input)])
+  add("announced", [...checkServiceAnnounced(input, plan), ...checkAnnouncementFlapping(input)])
   if (hasFailed()) return checks
   add("ingress", checkSourceRanges(input))
   if (input.network.kind === "skipped") {
     add("found", checkReachableCondition(input))
-    const skipped = buildUnknownCheck({}, `the network was not probed (${input.network.reason})`)
+    const skipped = buildInconclusiveCheck({}, `the network was not probed (${input.network.reason})`)
     for (const step of ["found", "ingress", "endpoints", "return-path"] as const) add(step, [skipped])
     return checks
   }
@@ -100,12 +101,12 @@ function runChecks(input: DiagnosisInput, plan: ProbePlan): readonly StepCheck[]
   if (isFound) add("ingress", checkServicePortsReachable(input, plan))
   add(
     "announced",
-    input.missingHistories.map((name) => buildUnknownCheck({}, `the history of ${name} could not be read`)),
+    input.missingHistories.map((name) => buildInconclusiveCheck({}, `the history of ${name} could not be read`)),
   )
   return checks
 }
 
-const hasAllAnswers = (input: DiagnosisInput, { probeNames }: ProbePlan): boolean =>
+const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan): boolean =>
   input.network.kind === "skipped" ||
   [...probeNames].every(([node, names]) =>
     names.every(
@@ -123,7 +124,7 @@ function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: b
   const sanitize = ({ text, run }: DiagnosisAdvice): DiagnosisAdvice =>
     omitUndefined({ text: text && toSingleLine(text), run: run && toSingleLine(run) })
   return {
-    line: toSingleLine(formatSummaryLine(service, finding)),
+    line: toSingleLine(formatServiceFailureSummary(service, finding)),
     cause,
     reason: toSingleLine(finding.reason),
     certainty: isComplete ? certainty : "probable",
@@ -139,7 +140,7 @@ const maxMessages = 4
 function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
   if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
-  const { state, failed, unknown } = summarizeChecks(checks)
+  const { state, failed, unknown } = summarizeDiagnosticChecks(checks)
   const messages =
     [failed, unknown].find((list) => list.length > 0) ?? deduplicate(checks.map(({ message }) => message))
   const more = messages.length > maxMessages ? [`${messages.length - maxMessages} more`] : []
@@ -151,9 +152,9 @@ function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): Diag
 
 function formatOutcomeLine(
   input: DiagnosisInput,
-  { announcers }: ProbePlan,
+  { announcers }: DiagnosisProbePlan,
   checks: readonly StepCheck[],
-  summary: CheckSummary,
+  summary: DiagnosticCheckSummary,
   warnings: number,
 ): string {
   const { key, ports } = input.service

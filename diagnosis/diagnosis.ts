@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../config/facts.ts"
-import type { CheckOutcome, CheckResult, CheckSummary } from "./summary.ts"
+import type { DiagnosticCheckOutcome, DiagnosticCheckStatus, DiagnosticCheckSummary } from "./summary.ts"
 
 /** The diagnosis of one Service. This is the JSON output of `troupe diagnose`. */
 export interface Diagnosis {
   readonly service: ServiceKey
-  readonly state: CheckSummary["state"] | "unmanaged"
+  readonly state: DiagnosticCheckSummary["state"] | "unmanaged"
   /** The one-line summary of the diagnosis. */
   readonly line: string
   /** The identifier of the cause. Like `reason` and `certainty`, it is set if the state is `broken`. */
@@ -15,7 +15,7 @@ export interface Diagnosis {
   readonly certainty?: "certain" | "probable"
   /** The check results, grouped into steps in the order in which a client's packet depends on them. */
   readonly steps: readonly DiagnosisStep[]
-  readonly checks: readonly (CheckOutcome & CheckSubject & { readonly step: DiagnosisStepName })[]
+  readonly checks: readonly (DiagnosticCheckOutcome & DiagnosticCheckTarget & { readonly step: DiagnosisStepName })[]
   /** Further observations that support the diagnosis, as complete sentences. */
   readonly evidence: readonly string[]
   /** Possible explanations that the probes cannot distinguish, each with an optional command that helps to confirm it. */
@@ -38,7 +38,7 @@ export interface DiagnosisAdvice {
 /** The combined result of the checks in one step of a diagnosis, such as `address` or `endpoints`. */
 export interface DiagnosisStep {
   readonly step: DiagnosisStepName
-  readonly result: CheckResult
+  readonly result: DiagnosticCheckStatus
   readonly text: string
 }
 
@@ -51,7 +51,7 @@ export const diagnosisStepNames = ["address", "announced", "found", "ingress", "
 export type DiagnosisStepName = (typeof diagnosisStepNames)[number]
 
 /** The address, port and node that a diagnostic check tested. An absent field means all addresses, ports or nodes. */
-export interface CheckSubject {
+export interface DiagnosticCheckTarget {
   readonly address?: string
   readonly protocol?: string
   readonly port?: number
@@ -60,7 +60,7 @@ export interface CheckSubject {
 }
 
 /** The result of one diagnostic check, with the address, port and node that it applies to. */
-export interface ServiceCheck extends CheckOutcome, CheckSubject {
+export interface ServiceDiagnosticCheck extends DiagnosticCheckOutcome, DiagnosticCheckTarget {
   /** The explanation of the failure. It is set only if the check failed. */
   readonly finding?: DiagnosisFinding
 }
@@ -79,7 +79,7 @@ export interface DiagnosisFinding
 }
 
 /** The cause of a failed diagnostic check: a `DiagnosisFinding` without the effect on clients and without what was measured. */
-export type CauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
+export type FailureCauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */
 export type DiagnosisCause = (typeof diagnosisCauses)[number]

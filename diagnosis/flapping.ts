@@ -1,6 +1,6 @@
 import { formatElapsed } from "../common/elapsed.ts"
-import { quoteText } from "../common/plain-text.ts"
-import type { DiagnosisFinding, ServiceCheck } from "./diagnosis.ts"
+import { quoteUntrustedText } from "../common/plain-text.ts"
+import type { DiagnosisFinding, ServiceDiagnosticCheck } from "./diagnosis.ts"
 import type { ServiceDisruption, DiagnosisInput } from "./input.ts"
 import { buildFailedCheck } from "./checks.ts"
 import { listServiceAddresses, formatList, pluralize } from "./text.ts"
@@ -34,7 +34,7 @@ function groupIntoSeries({ disruptions }: DiagnosisInput): readonly Series[] {
 }
 
 const describeFieldManager = (manager: string): string =>
-  manager === "" ? "another program" : `another program (${quoteText(manager)})`
+  manager === "" ? "another program" : `another program (${quoteUntrustedText(manager)})`
 
 function describe({ kind, by, reason, count, agoMs }: Series): string {
   const when =
@@ -72,7 +72,7 @@ export function findCompetingStatusWriter(input: DiagnosisInput): DiagnosisFindi
 }
 
 /** Fails if the Service's announcement is repeatedly withdrawn or moved, even if a node announces it at the moment. */
-export const checkFlapping = (input: DiagnosisInput): readonly ServiceCheck[] =>
+export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly ServiceDiagnosticCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
     .map((series) =>

@@ -13,7 +13,7 @@ export interface DiagnosisInput {
   readonly pods: ReadonlyMap<string, string>
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
-  readonly allocation: AllocationState
+  readonly allocation: AllocationPreview
   readonly announced: ServiceAnnouncers
   /** The pool of the Service's addresses, if any. */
   readonly pool?: Pool
@@ -51,7 +51,7 @@ export interface DiagnosisInput {
 }
 
 /** The addresses that the controller would allocate to a Service, or the reason why it would not process the Service. */
-export type AllocationState =
+export type AllocationPreview =
   /** The decision that the controller would make now. */
   | { readonly kind: "decided"; readonly verdict: AllocationVerdict }
   | { readonly kind: "other-class"; readonly serviceClass: string }

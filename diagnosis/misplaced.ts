@@ -1,4 +1,4 @@
-import type { CauseExplanation } from "./diagnosis.ts"
+import type { FailureCauseExplanation } from "./diagnosis.ts"
 import type { DiagnosisInput } from "./input.ts"
 
 /**
@@ -9,7 +9,7 @@ export function findResourceInWrongNamespace(
   { misplaced, installNamespace }: DiagnosisInput,
   kinds: readonly string[],
   name?: string,
-): CauseExplanation | undefined {
+): FailureCauseExplanation | undefined {
   const found = misplaced.find((resource) => kinds.includes(resource.kind) && resource.name === (name ?? resource.name))
   return (
     found && {

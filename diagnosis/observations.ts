@@ -13,7 +13,7 @@ export interface NodeProbeResults {
   readonly atMs: number
   readonly durationMs: number
   /** The result of each requested probe, by probe name. */
-  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ObservationByProbe[Name]> }
+  readonly answers: { readonly [Name in ProbeName]?: ProbeResult<ProbeObservationsByName[Name]> }
 }
 
 /** Optional parameters of a probe request. They name nodes, whose addresses the speaker looks up itself. */
@@ -34,7 +34,7 @@ export interface ServicePort {
 }
 
 /** The name of a probe that a speaker can run. */
-export type ProbeName = keyof ObservationByProbe
+export type ProbeName = keyof ProbeObservationsByName
 
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
@@ -54,7 +54,7 @@ export interface ProbeError {
 export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
-export interface ObservationByProbe {
+export interface ProbeObservationsByName {
   /** The settings of the interfaces that may carry the Service's traffic. */
   readonly interfaces: InterfacesObservation
   /** The hosts that answer ARP or NDP for the Service's addresses. */
@@ -130,18 +130,18 @@ export interface NeighborResolutionObservation {
   /** True if the probing interface has an address in the subnet of the Service address. */
   readonly isInSubnet: boolean
   /** The broadcast requests for the address, and their replies. These include the replies of ARP proxies. */
-  readonly byBroadcast: NeighborExchange
+  readonly byBroadcast: NeighborRequestsAndReplies
   /** A unicast request to the announcing node. Sent only if broadcasts got no reply and its MAC is known. */
-  readonly byUnicast?: NeighborExchange
+  readonly byUnicast?: NeighborRequestsAndReplies
   /**
    * The result of a broadcast request for the announcing node's own IP address. The request is sent only if the Service address
    * got no reply, and the node's address is in a subnet of this interface.
    */
-  readonly forNodeAddress?: NeighborExchange & { readonly address: string }
+  readonly forNodeAddress?: NeighborRequestsAndReplies & { readonly address: string }
 }
 
 /** The ARP or NDP requests of one attempt, and their replies. */
-export interface NeighborExchange {
+export interface NeighborRequestsAndReplies {
   readonly requestsSent: number
   /** The replies, in order of arrival. */
   readonly replies: readonly ObservedNeighborReply[]
@@ -162,11 +162,11 @@ export interface NeighborRequestCounters {
   readonly requestsReceived: number
   readonly repliesSent: number
   /** The counts of the probe requests that other speakers sent, by sender and interface. They are cumulative. */
-  readonly probes: readonly ReceivedProbeCounters[]
+  readonly probes: readonly ReceivedNeighborProbeCounters[]
 }
 
 /** The requests that the announcing node received from one probing node on one interface, and its replies. */
-export interface ReceivedProbeCounters {
+export interface ReceivedNeighborProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
   readonly interface: string

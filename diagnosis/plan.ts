@@ -4,7 +4,7 @@ import { listElectionCandidates } from "./steps/unannounced/reasons.ts"
 import { deduplicate } from "./text.ts"
 
 /** Which nodes run which probes to diagnose one Service. `troupe diagnose` runs these probes and then checks their results. */
-export interface ProbePlan {
+export interface DiagnosisProbePlan {
   /** The node that answers ARP and NDP. */
   readonly leader: string | undefined
   /** The nodes that send ARP and NDP requests. */
@@ -25,7 +25,7 @@ const resolverCount = 2
 const maxEndpointNodes = 3
 
 /** Selects the nodes that probe a Service, and the probes that each of them runs. */
-export function planProbes(input: DiagnosisInput): ProbePlan {
+export function planDiagnosisProbes(input: DiagnosisInput): DiagnosisProbePlan {
   const { announced, endpoints, sessions = [], silentSpeakers } = input
   const speakers = input.speakers.filter((node) => !silentSpeakers.has(node))
   const probeNames = new Map<string, readonly ProbeName[]>()

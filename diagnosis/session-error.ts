@@ -1,6 +1,6 @@
-import { ceaseSubcode, bgpErrorCode, notificationNames, openErrorSubcode } from "../protocols/bgp/iana.ts"
+import { ceaseSubcode, bgpErrorCode, bgpNotificationCodeNames, openErrorSubcode } from "../protocols/bgp/iana.ts"
 import type { DiagnosisCause } from "./diagnosis.ts"
-import type { FailureSummary } from "./summary-line.ts"
+import type { ServiceFailureSummary } from "./summary-line.ts"
 import { describeUnreachableAddresses } from "./text.ts"
 
 /** The cause of a failed BGP session. `reason` is a clause such as "because the hold timer expired", or empty if unknown. */
@@ -31,7 +31,10 @@ interface FailedSession {
 }
 
 /** Builds the summary line for a Service without a BGP session. The cause is derived from the session's last error. */
-export const summarizeBgpSessionDown = (addresses: readonly string[], session: FailedSession): FailureSummary => ({
+export const summarizeBgpSessionDown = (
+  addresses: readonly string[],
+  session: FailedSession,
+): ServiceFailureSummary => ({
   effect: describeUnreachableAddresses(addresses),
   reason: describeBgpSessionDown(session, classifyBgpNotification(session) ?? classifyBgpConnectionError(session)),
 })
@@ -43,7 +46,8 @@ export const describeBgpSessionDown = (
 ): string =>
   `the BGP session to ${address === "" || address === peer ? peer : `${peer} (${address})`} is down${reason === "" ? "" : `, ${reason}`}`
 
-const getSubcodeName = (code: number, subcode: number): string => notificationNames[code]?.subcodes[subcode] ?? ""
+const getSubcodeName = (code: number, subcode: number): string =>
+  bgpNotificationCodeNames[code]?.subcodes[subcode] ?? ""
 
 /**
  * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
@@ -71,7 +75,7 @@ export function classifyBgpNotification({
     hasSubcode(open, openErrorSubcode.unsupportedVersion, openErrorSubcode.unsupportedParameter)
   )
     return { cause: "bgp-not-agreed", reason: "because an OPEN message was rejected" }
-  if (lastError.includes(notificationNames[holdTimer]?.name ?? "-"))
+  if (lastError.includes(bgpNotificationCodeNames[holdTimer]?.name ?? "-"))
     return { cause: "bgp-hold-timer", reason: "because the hold timer expired" }
   return undefined
 }

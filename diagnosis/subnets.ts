@@ -11,7 +11,7 @@ export function findSubnet(address: string, cidrs: readonly string[]): Prefix | 
 }
 
 /** Returns true if two addresses or prefixes are both IPv4 or both IPv6. */
-export const isSameFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
+export const isSameIpFamily = (a: string, b: string): boolean => a.includes(":") === b.includes(":")
 
 /** Returns the interfaces that a node reported. The list is empty if it did not report any. */
 export const listNodeInterfaces = (input: DiagnosisInput, node: string): readonly ObservedInterface[] =>

@@ -1,25 +1,29 @@
 /** Summary lines that `troupe diagnose` shares with the speakers' Events and Service conditions. */
 
 /** The two parts of a summary line: the effect on clients, and its cause. */
-export interface FailureSummary {
+export interface ServiceFailureSummary {
   readonly effect: string
   readonly reason: string
 }
 
 /** Describes ARP or NDP replies that get lost. `isCertain` is true if the announcing node has confirmed that it sent them. */
-export const summarizeLostNeighborReplies = (address: string, leader: string, isCertain: boolean): FailureSummary => ({
+export const summarizeLostNeighborReplies = (
+  address: string,
+  leader: string,
+  isCertain: boolean,
+): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
-export const summarizeLostNeighborRequests = (address: string, leader: string): FailureSummary => ({
+export const summarizeLostNeighborRequests = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
-export const summarizeLeaderNotReplying = (address: string, leader: string): FailureSummary => ({
+export const summarizeLeaderNotReplying = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
 })
@@ -28,5 +32,5 @@ export const summarizeLeaderNotReplying = (address: string, leader: string): Fai
 export const getNeighborProtocol = (address: string): "ARP" | "NDP" => (address.includes(":") ? "NDP" : "ARP")
 
 /** Formats the summary line of a broken Service. */
-export const formatSummaryLine = (service: string, { effect, reason }: FailureSummary): string =>
+export const formatServiceFailureSummary = (service: string, { effect, reason }: ServiceFailureSummary): string =>
   `${service} ${effect}: ${reason}`

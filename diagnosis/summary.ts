@@ -1,11 +1,11 @@
 import { exitCode } from "../common/exit-code.ts"
 
 /** The result of one check. `unknown` means that the check applies but could not be completed. */
-export type CheckResult = "passed" | "failed" | "unknown" | "not-applicable"
+export type DiagnosticCheckStatus = "passed" | "failed" | "unknown" | "not-applicable"
 
 /** The result of one diagnostic check, such as that of a Service port on a node or of a BGP session. */
-export interface CheckOutcome {
-  readonly result: CheckResult
+export interface DiagnosticCheckOutcome {
+  readonly result: DiagnosticCheckStatus
   /** What the check observed, or why it could not run. The text is one statement without a final period. */
   readonly message: string
   /**
@@ -16,7 +16,7 @@ export interface CheckOutcome {
 }
 
 /** The overall result of a set of diagnostic checks, with their deduplicated messages. */
-export interface CheckSummary {
+export interface DiagnosticCheckSummary {
   readonly state: "works" | "broken" | "unknown"
   /** The command's exit code: 0 for `works`, 2 for `broken`, and 1 for `unknown`. */
   readonly exitCode: number
@@ -34,8 +34,10 @@ const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCo
  * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show. The
  * state is `broken` if any check failed. It is `works` if at least one check applies and all applicable checks passed.
  */
-export function summarizeChecks(checks: readonly CheckOutcome[]): CheckSummary {
-  const listMessages = (outcomes: readonly CheckOutcome[]) => [...new Set(outcomes.map(({ message }) => message))]
+export function summarizeDiagnosticChecks(checks: readonly DiagnosticCheckOutcome[]): DiagnosticCheckSummary {
+  const listMessages = (outcomes: readonly DiagnosticCheckOutcome[]) => [
+    ...new Set(outcomes.map(({ message }) => message)),
+  ]
   const open = checks.filter(({ result }) => result === "unknown")
   const failed = listMessages(checks.filter(({ result }) => result === "failed"))
   const unknown = listMessages(open.filter(({ untestable }) => untestable === undefined))

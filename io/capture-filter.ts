@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseAddressBytes } from "./ip-address.ts"
+import { parseIpAddressBytes } from "./ip-address.ts"
 import { assembleBpf, type BpfInstruction } from "./packet-filters.ts"
 
 /** Selects gossip, and the ARP, NDP, BGP and BFD packets that concern one address. */
@@ -37,7 +37,7 @@ const bfdPorts = [3784, 3785, 4784]
 
 /** Compiles a capture filter to classic BPF. Returns undefined if the address is invalid. */
 export function compileCaptureFilter({ address, gossip }: CaptureFilter): Buffer | undefined {
-  const bytes = parseAddressBytes(address)
+  const bytes = parseIpAddressBytes(address)
   if (bytes === undefined) return undefined
   return resolveLabels(bytes.length === 4 ? buildIpv4Program(bytes, gossip) : buildIpv6Program(bytes, gossip))
 }
@@ -82,7 +82,7 @@ function acceptGossip(
   gossip: CaptureFilter["gossip"],
   otherwise: string,
 ): readonly LabeledInstruction[] {
-  const bytes = gossip && parseAddressBytes(gossip.address)
+  const bytes = gossip && parseIpAddressBytes(gossip.address)
   if (gossip === undefined || bytes?.length !== layout.addressBytes) return []
   return [
     layout.source.port,

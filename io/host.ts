@@ -3,14 +3,14 @@ import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
 import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import {
-  encodeInputRouteLookup,
+  encodeInboundPacketRouteLookup,
   decodeUnicastRoute,
   encodeRouteDumpRequest,
   type UnicastRoute,
 } from "./netlink-routes.ts"
 import { type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { type RouteLookupResult, createKernelRoutingApi } from "./routing.ts"
-import { readTcpCounters } from "./tcp-counters.ts"
+import { readKernelTcpCounters } from "./tcp-counters.ts"
 
 /** The effective IPv4 sysctls of an interface, including `conf.all`. */
 export interface InterfaceSysctls {
@@ -65,7 +65,7 @@ export const hostNetworkReader: HostNetworkReader = {
     }),
   accepts,
   reach: (address, vrf) => createKernelRoutingApi(anyProtocol).reach(address, vrf),
-  tcpCounters: readTcpCounters,
+  tcpCounters: readKernelTcpCounters,
 }
 
 const anyProtocol = 0
@@ -80,7 +80,7 @@ const readSysctl = (interfaceName: string, name: string): number =>
  */
 function accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean> {
   const operation = `checking the reverse path to ${from}`
-  const request = encodeInputRouteLookup(from, to, interfaceIndex)
+  const request = encodeInboundPacketRouteLookup(from, to, interfaceIndex)
   if (request === undefined) return toSyscallFailureWithoutErrnoName(operation, errno.invalid)
   const response = withNetlinkSocket((fd) => queryNetlink(fd, request, netlinkMessageType.newRoute, operation))
   if (response.ok) return { ok: true, value: true }

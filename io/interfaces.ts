@@ -1,11 +1,11 @@
-import { setOrDelete, drainSet } from "../common/collections.ts"
+import { setOrDelete, takeAllFromSet } from "../common/collections.ts"
 import type { FileDescriptorTable } from "./descriptors.ts"
 import { addressFamily, netlinkRouteProtocol, netlinkMessageType, socketType } from "./linux.ts"
 import {
   decodeNetlinkAddress,
   decodeNetlinkLink,
   encodeNetlinkDumpRequest,
-  encodeLinkRequest,
+  encodeSingleLinkRequest,
   type LinkAddress,
   type NetlinkLink,
 } from "./netlink.ts"
@@ -39,7 +39,7 @@ export function listInterfaces(
     if (bound < 0) return toSyscallFailure("binding a netlink socket", bound)
     enableNetlinkStrictChecking(fd)
     const encodeRequest = (type: Parameters<typeof encodeNetlinkDumpRequest>[0]): Uint8Array =>
-      index === undefined ? encodeNetlinkDumpRequest(type) : encodeLinkRequest(type, index)
+      index === undefined ? encodeNetlinkDumpRequest(type) : encodeSingleLinkRequest(type, index)
     const links = dumpNetlink(
       fd,
       encodeRequest(netlinkMessageType.getLink),
@@ -89,7 +89,7 @@ export class InterfaceCache {
   }
 
   list(): SyscallResult<readonly NetworkInterface[]> {
-    const stale = drainSet(this.#stale)
+    const stale = takeAllFromSet(this.#stale)
     if (performance.now() < this.#expiresMs && stale.every((index) => this.#read(index)))
       return { ok: true, value: [...this.#links.values()] }
     const all = listInterfaces(this.#descriptors)

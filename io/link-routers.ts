@@ -8,7 +8,7 @@ import { toMissingDeviceFailure } from "./tcp-options.ts"
  * Returns the link-local address of the most recently confirmed router on an interface. The kernel flags senders of
  * Router Advertisements in its neighbor table (RFC 4861 §6.3.4), even if it does not accept their configuration.
  */
-export function discoverRouter(device: string): SyscallResult<string> {
+export function findRouterLinkLocalAddress(device: string): SyscallResult<string> {
   const index = getInterfaceIndexByName(device)
   if (index <= 0) return toMissingDeviceFailure(device)
   const solicited = solicit(device, index)

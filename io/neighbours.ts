@@ -1,4 +1,4 @@
-import { formatAddress } from "./ip-address.ts"
+import { formatIpAddressBytes } from "./ip-address.ts"
 import {
   addressFamily,
   neighbourAttribute,
@@ -52,7 +52,7 @@ export function decodeNeighbour(body: DataView): KernelNeighbour | undefined {
   const mac = attributes.get(neighbourAttribute.linkLayerAddress)
   const info = attributes.get(neighbourAttribute.cacheInfo)
   return {
-    address: formatAddress(destination),
+    address: formatIpAddressBytes(destination),
     interfaceIndex: body.getInt32(4, true),
     mac: mac?.length === 6 ? mac.slice() : new Uint8Array(0),
     // NUD_NONE: resolution has not started.

@@ -1,5 +1,5 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
-import { parseAddressBytes, formatAddress } from "./ip-address.ts"
+import { parseIpAddressBytes, formatIpAddressBytes } from "./ip-address.ts"
 import {
   addressFamily,
   netlinkFlag,
@@ -92,7 +92,7 @@ function encodeNextHops(nextHops: readonly KernelNextHop[], hops: readonly Buffe
 }
 
 function encodeGateway({ gateway }: KernelNextHop, routeFamily: number): Buffer | undefined {
-  const bytes = parseAddressBytes(gateway)
+  const bytes = parseIpAddressBytes(gateway)
   if (bytes === undefined) return undefined
   const hopFamily = bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6
   if (hopFamily === routeFamily) return encodeAttribute(routeAttribute.gateway, bytes)
@@ -146,7 +146,7 @@ export function encodeRoutingRuleDumpRequest(family: number): Uint8Array {
 
 /** Encodes a route lookup. Returns undefined if the address is invalid. */
 export function encodeRouteLookup(address: string, interfaceIndex: number | undefined): Uint8Array | undefined {
-  const bytes = parseAddressBytes(address)
+  const bytes = parseIpAddressBytes(address)
   if (bytes === undefined) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
@@ -158,8 +158,12 @@ export function encodeRouteLookup(address: string, interfaceIndex: number | unde
 }
 
 /** Encodes a route lookup for an incoming packet. Returns undefined unless both addresses are valid and of one family. */
-export function encodeInputRouteLookup(from: string, to: string, interfaceIndex: number): Uint8Array | undefined {
-  const [source, destination] = [parseAddressBytes(from), parseAddressBytes(to)]
+export function encodeInboundPacketRouteLookup(
+  from: string,
+  to: string,
+  interfaceIndex: number,
+): Uint8Array | undefined {
+  const [source, destination] = [parseIpAddressBytes(from), parseIpAddressBytes(to)]
   if (source === undefined || source.length !== destination?.length) return undefined
   const body = Buffer.alloc(bodyLength)
   body.writeUInt8(source.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, 0)
@@ -242,7 +246,7 @@ function decodeMultipath(bytes: Uint8Array): readonly KernelNextHop[] {
 function decodeGateway(attributes: ReadonlyMap<number, Uint8Array>): string | undefined {
   const plain = attributes.get(routeAttribute.gateway)
   const bytes = plain ?? attributes.get(routeAttribute.via)?.subarray(2)
-  return bytes?.length === 4 || bytes?.length === 16 ? formatAddress(bytes) : undefined
+  return bytes?.length === 4 || bytes?.length === 16 ? formatIpAddressBytes(bytes) : undefined
 }
 
 /** Decodes a fib_rule_hdr. Returns undefined unless the rule selects a table. */
@@ -265,12 +269,12 @@ export function decodeRoutingRule(body: DataView): (KernelRoutingRule & { readon
 function formatPrefix(family: number, length: number, bytes: Uint8Array | undefined): string | undefined {
   const octets = family === addressFamily.ipv4 ? 4 : family === addressFamily.ipv6 ? 16 : 0
   if (octets === 0 || length > octets * 8 || (bytes !== undefined && bytes.length !== octets)) return undefined
-  return `${formatAddress(bytes ?? new Uint8Array(octets))}/${length}`
+  return `${formatIpAddressBytes(bytes ?? new Uint8Array(octets))}/${length}`
 }
 
 function parsePrefixBytes(text: string): { family: number; length: number; bytes: Uint8Array } | undefined {
   const [address = "", bits = ""] = text.split("/")
-  const bytes = parseAddressBytes(address)
+  const bytes = parseIpAddressBytes(address)
   const length = /^\d{1,3}$/.test(bits) ? Number(bits) : Number.POSITIVE_INFINITY
   if (bytes === undefined || length > bytes.length * 8) return undefined
   return { family: bytes.length === 4 ? addressFamily.ipv4 : addressFamily.ipv6, length, bytes }

@@ -36,7 +36,10 @@ export function encodeNetlinkDumpRequest(
 }
 
 /** Requests one link, or the addresses of one link. Kernels before 4.20 return the addresses of all links. */
-export function encodeLinkRequest(type: Parameters<typeof encodeNetlinkDumpRequest>[0], index: number): Uint8Array {
+export function encodeSingleLinkRequest(
+  type: Parameters<typeof encodeNetlinkDumpRequest>[0],
+  index: number,
+): Uint8Array {
   const bytes = Buffer.from(encodeNetlinkDumpRequest(type))
   if (type === netlinkMessageType.getLink) bytes.writeUInt16LE(netlinkFlag.request, 6)
   bytes.writeInt32LE(index, headerLength + 4)

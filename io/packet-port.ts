@@ -2,14 +2,19 @@ import type { CaptureFilter } from "./capture-filter.ts"
 import { InterfaceCache, listInterfaces, type NetworkInterface } from "./interfaces.ts"
 import { monitorLinks } from "./link-monitor.ts"
 import { syscallSuccess, type SyscallResult } from "./outcome.ts"
-import { openPacketSocket, type PacketFilter, type PacketSocketHandlers, type PacketSocket } from "./packet-socket.ts"
+import {
+  openPacketSocket,
+  type PacketSocketFilter,
+  type PacketSocketHandlers,
+  type PacketSocket,
+} from "./packet-socket.ts"
 import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 
 /** The API for packet sockets. Its methods are documented at `ActorEnvironment.packets` in `supervision/environment.ts`. */
 export interface PacketSocketApi {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): SyscallResult<CancelFunction>
-  open(at: PacketFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
+  open(at: PacketSocketFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
   capture(at: CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
 }
 
@@ -46,7 +51,7 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
     stopMonitor = undefined
   }
 
-  const open = (at: PacketFilter | CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket> => {
+  const open = (at: PacketSocketFilter | CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket> => {
     const monitor = ensureMonitor()
     if (!monitor.ok) return monitor
     const opened = openPacketSocket(loop, at, on, (socket) => {

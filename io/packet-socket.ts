@@ -24,7 +24,7 @@ import { openSocket } from "./socket.ts"
 import { getBufferAddress, bind, receiveFromSocket, setsockopt, sendOnSocket } from "./system-calls.ts"
 
 /** Selects the interface and the frames that a packet socket receives. */
-export interface PacketFilter {
+export interface PacketSocketFilter {
   readonly interfaceIndex: number
   readonly frames: PacketFilterKind
   readonly receive?: "all-multicast" | "promiscuous"
@@ -132,7 +132,7 @@ export class PacketSocket {
  */
 export function openPacketSocket(
   loop: PollLoop,
-  filter: PacketFilter | CaptureFilter,
+  filter: PacketSocketFilter | CaptureFilter,
   handlers: PacketSocketHandlers,
   onClosed: (socket: PacketSocket) => void,
 ): SyscallResult<PacketSocket> {
@@ -164,7 +164,7 @@ function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure |
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */
-function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketFilter): SyscallFailure | undefined {
+function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFilter): SyscallFailure | undefined {
   if (receive === undefined) return undefined
   const request = encodePacketMembershipRequest(interfaceIndex, receive)
   const result = setsockopt(fd, socketLevel.packet, packetSocketOption.addMembership, request, request.length)

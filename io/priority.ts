@@ -1,5 +1,5 @@
 import v8 from "node:v8"
-import { rlimitRttime, schedulingPolicy } from "./linux.ts"
+import { realTimeCpuLimitResource, schedulingPolicy } from "./linux.ts"
 import { syscallSuccess, toSyscallFailure, type SyscallResult } from "./outcome.ts"
 import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 import { setResourceLimit, setScheduler } from "./system-calls.ts"
@@ -65,7 +65,7 @@ export class ThreadPriority {
   #setPolicy(isRealTime: boolean): SyscallResult<void> {
     if (isRealTime) {
       const seconds = new BigUint64Array(2).fill(BigInt(maxRunSeconds) * 1_000_000n)
-      const limited = setResourceLimit(rlimitRttime, new Uint8Array(seconds.buffer))
+      const limited = setResourceLimit(realTimeCpuLimitResource, new Uint8Array(seconds.buffer))
       if (limited < 0) return toSyscallFailure("setting the CPU time limit for real-time threads", limited)
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]

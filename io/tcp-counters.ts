@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs"
 
 /** The kernel's `TcpExt` counters by name. They cover the whole network namespace. */
-export type TcpCounters = ReadonlyMap<string, number>
+export type KernelTcpCounters = ReadonlyMap<string, number>
 
 /** Reads the counters of this thread's network namespace. Returns an empty map on failure. */
-export function readTcpCounters(): TcpCounters {
+export function readKernelTcpCounters(): KernelTcpCounters {
   try {
     return parseTcpExtCounters(readFileSync("/proc/thread-self/net/netstat", "utf8"))
   } catch {
@@ -13,7 +13,7 @@ export function readTcpCounters(): TcpCounters {
 }
 
 /** Parses the `TcpExt` lines of /proc/net/netstat. */
-export function parseTcpExtCounters(netstat: string): TcpCounters {
+export function parseTcpExtCounters(netstat: string): KernelTcpCounters {
   const [names = [], values = []] = netstat
     .split("\n")
     .filter((line) => line.startsWith("TcpExt: "))
@@ -50,8 +50,8 @@ const meanings = {
  */
 export function explainConnectTimeout(
   { signed, minimumTtl }: SecurityOptions,
-  countersBefore: TcpCounters,
-  countersNow: TcpCounters,
+  countersBefore: KernelTcpCounters,
+  countersNow: KernelTcpCounters,
 ): string | undefined {
   const relevant = [
     ...(signed === undefined ? [] : meanings[signed]),

@@ -1,9 +1,9 @@
 import net from "node:net"
-import { discoverRouter } from "./link-routers.ts"
+import { findRouterLinkLocalAddress } from "./link-routers.ts"
 import { errno, addressFamily, ipv6Option, socketLevel, socketOption, socketType } from "./linux.ts"
 import { syscallSuccess, type SyscallResult, toSyscallFailureWithoutErrnoName } from "./outcome.ts"
 import { closeDescriptor, getInterfaceIndexByName, listen, socket } from "./system-calls.ts"
-import { explainConnectTimeout, readTcpCounters } from "./tcp-counters.ts"
+import { explainConnectTimeout, readKernelTcpCounters } from "./tcp-counters.ts"
 import {
   bindSocket,
   createTcpAuthKeySetter,
@@ -49,13 +49,13 @@ export function prepareTcpSocket(target: TcpTarget): SyscallResult<PreparedTcpSo
   }
   const signed = target.md5Password !== undefined ? "md5" : target.authentication !== undefined ? "ao" : undefined
   const securityOptions = { signed, minimumTtl: target.minimumTtl } as const
-  const before = readTcpCounters()
+  const before = readKernelTcpCounters()
   return {
     ok: true,
     value: {
       socket: new net.Socket({ fd, readable: true, writable: true, allowHalfOpen: true }),
       host: zoned.value,
-      explain: () => explainConnectTimeout(securityOptions, before, readTcpCounters()),
+      explain: () => explainConnectTimeout(securityOptions, before, readKernelTcpCounters()),
     },
   }
 }
@@ -71,7 +71,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
 
 /** Returns the address to connect to. A link-local address requires a device. */
 function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
-  if (unnumbered === true && device !== undefined) return discoverRouter(device)
+  if (unnumbered === true && device !== undefined) return findRouterLinkLocalAddress(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
   const message = `${address} is link-local and needs an interface`
   return { ok: false, error: { code: "EINVAL", message } }

@@ -1,4 +1,4 @@
-import { encodeSocketAddress, formatAddress } from "./ip-address.ts"
+import { encodeSocketAddress, formatIpAddressBytes } from "./ip-address.ts"
 import {
   errno,
   addressFamily,
@@ -257,7 +257,7 @@ class ReceiveBuffer {
   }
 
   #readAddress(at: number): string {
-    return formatAddress(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
+    return formatIpAddressBytes(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
   }
 }
 

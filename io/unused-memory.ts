@@ -16,7 +16,7 @@ const MADV_COLD = 20
  *
  * It also makes V8 keep its heaps small. That flag is set after the start, because it invalidates Node's code cache.
  */
-export function returnUnusedMemory(): void {
+export function startReleasingUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()
   if (process.platform !== "linux") return
   const pages = listMappedPages(process.execPath)

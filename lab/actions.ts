@@ -3,18 +3,19 @@ import { fetchSpeakerStatus } from "../admin/connect/debug-client.ts"
 import { type LabClient, createNetnsLabClient } from "./client.ts"
 import type { Lab } from "./lab.ts"
 import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildLabConfiguration, buildService } from "./objects.ts"
+import { buildLabConfiguration, buildLabServiceManifest } from "./objects.ts"
 import { getServiceIps } from "./observe.ts"
-import { readKernelNextHops, readRouterRoutes } from "./router.ts"
+import { readKernelNextHops, readLabRouterBgpRoutes } from "./router.ts"
 import { pollUntil } from "./wait.ts"
 
 // Operations on a lab, used by the demo, the keyboard shortcuts and the tests. The `waitFor…` functions throw a UserError on
 // timeout.
 
 /** The network of a lab or a development cluster. */
-export type LabNetworkAccess = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
+export type LabWithOptionalNetwork = Pick<Lab, "layout" | "macs"> & Partial<Pick<Lab, "network">>
 
-const getClient = ({ network, layout }: LabNetworkAccess): LabClient => network?.client ?? createNetnsLabClient(layout)
+const getClient = ({ network, layout }: LabWithOptionalNetwork): LabClient =>
+  network?.client ?? createNetnsLabClient(layout)
 
 /** Applies the lab's pools, advertisements and BGP peer. */
 export async function applyLabPoolsAndPeer(lab: Lab): Promise<void> {
@@ -41,14 +42,14 @@ const hasMember = ({ gossip }: SpeakerStatus, name: string): boolean =>
   typeof gossip !== "string" && gossip.speakers.includes(name)
 
 /** Creates a Service and waits for its address. */
-export async function addService(lab: Lab, name: string, pool?: string): Promise<string> {
-  await lab.kube.apply(buildService(name, pool))
+export async function createLabService(lab: Lab, name: string, pool?: string): Promise<string> {
+  await lab.kube.apply(buildLabServiceManifest(name, pool))
   return pollUntil(`an address for Service ${name}`, 30_000, () => readServiceAddress(lab, name))
 }
 
 /** Creates a dual-stack Service and waits for both addresses. */
-export async function addDualStackService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
-  await lab.kube.apply(buildService(name, pool, true))
+export async function createDualStackLabService(lab: Lab, name: string, pool?: string): Promise<DualStackAddresses> {
+  await lab.kube.apply(buildLabServiceManifest(name, pool, true))
   return pollUntil(`two addresses for Service ${name}`, 30_000, async () => {
     const [ipv4, ipv6] = await readServiceAddresses(lab, name)
     return ipv4 !== undefined && ipv6 !== undefined && { ipv4, ipv6 }
@@ -71,7 +72,7 @@ async function readServiceAddresses(lab: Lab, name: string): Promise<readonly st
 }
 
 /** Waits until an HTTP request from the lab's client to `ip` succeeds, and returns the response body. */
-export function waitForHttpResponse(lab: LabNetworkAccess, ip: string, limitMs = 30_000): Promise<string> {
+export function waitForHttpResponse(lab: LabWithOptionalNetwork, ip: string, limitMs = 30_000): Promise<string> {
   return pollUntil(`an answer from ${ip}`, limitMs, async () => {
     const fetched = await getClient(lab).request(ip, 0.5)
     return fetched.ok ? fetched.text : undefined
@@ -80,7 +81,7 @@ export function waitForHttpResponse(lab: LabNetworkAccess, ip: string, limitMs =
 
 /** Resolves the address by ARP or NDP until a node other than `not` replies, and returns that node. */
 export function waitForArpReply(
-  lab: LabNetworkAccess,
+  lab: LabWithOptionalNetwork,
   ip: string,
   options: { readonly not?: string; readonly limitMs?: number } = {},
 ): Promise<string> {
@@ -100,7 +101,7 @@ export function waitForArpReply(
 }
 
 /** Waits until `node` answers the ARP or NDP requests for `ip`. */
-export function waitForNodeToAnswer(lab: LabNetworkAccess, ip: string, node: string): Promise<string> {
+export function waitForArpReplyFromNode(lab: LabWithOptionalNetwork, ip: string, node: string): Promise<string> {
   return pollUntil(`${node} to answer for ${ip}`, 15_000, async () =>
     (await waitForArpReply(lab, ip, { limitMs: 10_000 })) === node ? node : undefined,
   )
@@ -108,20 +109,24 @@ export function waitForNodeToAnswer(lab: LabNetworkAccess, ip: string, node: str
 
 /** Waits until BIRD has exactly these nodes as next hops for the prefix. */
 export function waitForBgpRoute(
-  lab: LabNetworkAccess,
+  lab: LabWithOptionalNetwork,
   prefix: string,
   nodes: readonly string[],
   limitMs = 30_000,
 ): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(`the router to learn a route to ${prefix} via ${nodes.join(", ")}`, limitMs, async () => {
-    const route = (await readRouterRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
+    const route = (await readLabRouterBgpRoutes(lab.layout)).find((candidate) => candidate.prefix === prefix)
     return route?.nextHops.join(" ") === wanted ? nodes.join(", ") : undefined
   })
 }
 
 /** Waits until the router's kernel has an ECMP route over exactly these nodes. */
-export function waitForEcmpRoute(lab: LabNetworkAccess, prefix: string, nodes: readonly string[]): Promise<string> {
+export function waitForEcmpRoute(
+  lab: LabWithOptionalNetwork,
+  prefix: string,
+  nodes: readonly string[],
+): Promise<string> {
   const wanted = formatNextHops(lab, prefix, nodes)
   return pollUntil(
     `the router's kernel to have an ECMP route to ${prefix} via ${nodes.join(", ")}`,
@@ -130,7 +135,7 @@ export function waitForEcmpRoute(lab: LabNetworkAccess, prefix: string, nodes: r
   )
 }
 
-function formatNextHops(lab: LabNetworkAccess, prefix: string, nodes: readonly string[]): string {
+function formatNextHops(lab: LabWithOptionalNetwork, prefix: string, nodes: readonly string[]): string {
   const hosts = lab.layout.nodes.filter(({ name }) => nodes.includes(name))
   return hosts
     .map(({ address, address6 }) => (prefix.includes(":") ? address6 : address))

@@ -19,7 +19,7 @@ export interface LabClient {
 
 /** Returns a lab client that sends its HTTP requests with curl, from the client host's network namespace. */
 export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
-  request: (ip, timeoutSeconds) => curl(lab, ip, timeoutSeconds),
+  request: (ip, timeoutSeconds) => curlFromLabClient(lab, ip, timeoutSeconds),
   async getLearnedMac(ip) {
     const { out } = await runProgram("ip", ["-n", lab.client.namespace, "neigh", "show", ip, "dev", "eth0"])
     return /lladdr ([0-9a-f:]{17}) (?!FAILED|INCOMPLETE)/.exec(out)?.[1]
@@ -30,7 +30,7 @@ export const createNetnsLabClient = (lab: LabLayout): LabClient => ({
 })
 
 /** Sends an HTTP request to `ip` with curl, from the network namespace of the lab's client. */
-export async function curl(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabClientResponse> {
+export async function curlFromLabClient(lab: LabLayout, ip: string, timeoutSeconds = 2): Promise<LabClientResponse> {
   const startMs = performance.now()
   const result = await runProgram("ip", [
     "netns",

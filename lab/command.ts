@@ -9,7 +9,7 @@ import { runInteractiveLab } from "./interact.ts"
 import { type Lab, startLab } from "./lab.ts"
 import { isLabName } from "../admin/connect/local-labs.ts"
 import { createLabLayout } from "./layout.ts"
-import { systemNamespace } from "./objects.ts"
+import { labInstallNamespace } from "./objects.ts"
 import { runProgram } from "./run.ts"
 import { awaitUnlessAborted } from "./wait.ts"
 
@@ -59,7 +59,12 @@ export async function runLabCommand(options: LabOptions): Promise<number> {
   try {
     for (const notice of notices) report(notice)
     if (options.script === "demo")
-      return await runUnattendedScenario(() => runLabDemo(lab, report), report, lab.layout.directory, stopped.signal)
+      return await runNonInteractiveLabScenario(
+        () => runLabDemo(lab, report),
+        report,
+        lab.layout.directory,
+        stopped.signal,
+      )
     return await runWithPage(lab, (page) => {
       report(page)
       const listen = (listener: Reporter) => {
@@ -94,7 +99,7 @@ async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Prom
   const closed = new AbortController()
   const options = {
     lab: lab.layout.name,
-    troupeNamespace: systemNamespace,
+    troupeNamespace: labInstallNamespace,
     port: 0,
     experiments: createFaultInjector(lab),
   }
@@ -113,7 +118,7 @@ async function runWithPage<T>(lab: Lab, use: (page: string) => Promise<T>): Prom
 }
 
 /** Runs a scenario and returns the exit code. On failure, prints the end of each log in `directory`. */
-export async function runUnattendedScenario(
+export async function runNonInteractiveLabScenario(
   scenario: () => Promise<void>,
   report: (line: string) => void,
   directory: string,

@@ -3,15 +3,15 @@ import { killActor } from "../admin/connect/debug-client.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildService } from "./objects.ts"
+import { buildLabServiceManifest } from "./objects.ts"
 import { watchRouterLog } from "./router-log.ts"
 import { pollUntil } from "./wait.ts"
 
 /** Runs one step of a scenario, prints its result, and returns it. */
-export type ScenarioStepRunner = (description: string, run: () => Promise<string>) => Promise<string>
+export type DemoStepRunner = (description: string, run: () => Promise<string>) => Promise<string>
 
 /** Returns a function that runs a step and prints its result and duration. */
-export function createScenarioStepRunner(report: (line: string) => void): ScenarioStepRunner {
+export function createDemoStepRunner(report: (line: string) => void): DemoStepRunner {
   const startMs = performance.now()
   return async (description, run) => {
     const from = performance.now()
@@ -30,19 +30,19 @@ export function createScenarioStepRunner(report: (line: string) => void): Scenar
  * @throws {UserError} at the first step that fails.
  */
 export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {
-  const step = createScenarioStepRunner(report)
+  const step = createDemoStepRunner(report)
   await step(lab.hasRouter ? "pools, advertisements and the BGP peer" : "a pool and its advertisement", async () => {
     await actions.applyLabPoolsAndPeer(lab)
     return "applied"
   })
   await step("gossip has converged", () => actions.waitForGossipConvergence(lab))
-  const web = await runCreateServiceStep(step, lab, actions.addDualStackService, "web")
+  const web = await runServiceCreationDemoStep(step, lab, actions.createDualStackLabService, "web")
   await runRequestSteps(lab, step, web, "")
   const leader = await step(`ARP responder for ${web.ipv4}`, () => actions.waitForArpReply(lab, web.ipv4))
   await step(`NDP responder for ${web.ipv6}`, () => actions.waitForArpReply(lab, web.ipv6))
   await step("crash the leader's layer 2 thread", async () => {
     await killActor(getLabDebugSocketPath(lab.layout, leader), "/speaker/layer2")
-    return `${await actions.waitForNodeToAnswer(lab, web.ipv4, leader)} answers again`
+    return `${await actions.waitForArpReplyFromNode(lab, web.ipv4, leader)} answers again`
   })
   const router = lab.hasRouter ? await runBgpSteps(lab, step, leader) : undefined
 
@@ -68,8 +68,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
 }
 
 /** Runs a demo step that creates a dual-stack Service. Returns the addresses that the Service was assigned. */
-export async function runCreateServiceStep<Target>(
-  step: ScenarioStepRunner,
+export async function runServiceCreationDemoStep<Target>(
+  step: DemoStepRunner,
   target: Target,
   addService: (target: Target, name: string, pool?: string) => Promise<actions.DualStackAddresses>,
   name: string,
@@ -85,7 +85,7 @@ export async function runCreateServiceStep<Target>(
 
 async function runRequestSteps(
   lab: Lab,
-  step: ScenarioStepRunner,
+  step: DemoStepRunner,
   { ipv4, ipv6 }: actions.DualStackAddresses,
   description: string,
 ): Promise<void> {
@@ -98,9 +98,9 @@ async function runRequestSteps(
  * Runs the BGP part of the demo. The log of the BIRD router must show that graceful restart keeps the routes through each
  * crash.
  */
-async function runBgpSteps(lab: Lab, step: ScenarioStepRunner, victim: string) {
+async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
-  const shop = await runCreateServiceStep(step, lab, actions.addDualStackService, "shop", "routed")
+  const shop = await runServiceCreationDemoStep(step, lab, actions.createDualStackLabService, "shop", "routed")
   const prefixes = [`${shop.ipv4}/32`, `${shop.ipv6}/128`]
   for (const prefix of prefixes)
     await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
@@ -143,7 +143,7 @@ async function runBgpSteps(lab: Lab, step: ScenarioStepRunner, victim: string) {
       for (const prefix of prefixes)
         await step(`the router still reaches ${prefix} via`, () => actions.waitForBgpRoute(lab, prefix, names))
       await step("Service shop is deleted; BIRD's log", async () => {
-        await lab.kube.remove(buildService("shop"))
+        await lab.kube.remove(buildLabServiceManifest("shop"))
         return pollUntil("the router to drop the routes", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))
           return removed.length === names.length * prefixes.length && `${removed.length} routes removed`

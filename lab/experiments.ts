@@ -3,7 +3,7 @@ import type { FaultInjector } from "../ui/web/content.ts"
 import type { InjectableFault } from "../ui/model/view-model.ts"
 import { waitForArpReply } from "./actions.ts"
 import type { Lab } from "./lab.ts"
-import { systemNamespace } from "./objects.ts"
+import { labInstallNamespace } from "./objects.ts"
 import { isOnLabSegment, getServiceIps } from "./observe.ts"
 
 /** Time limit for a fail-over. */
@@ -32,7 +32,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
   async function findAnnouncedAddress(node: string): Promise<string | undefined> {
     const [services, statuses] = await Promise.all([
       lab.kube.list("/api/v1/services"),
-      lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${systemNamespace}/servicel2statuses`),
+      lab.kube.list(`/apis/metallb.io/v1beta1/namespaces/${labInstallNamespace}/servicel2statuses`),
     ])
     const held = statuses.flatMap(({ status }) => {
       const { node: holder, serviceName } = (status ?? {}) as { readonly node?: string; readonly serviceName?: string }

@@ -18,7 +18,7 @@ const getFrrDirectories = (lab: LabLayout, node: string) => ({
 })
 
 /** Prepares FRR's files for a lab node. Returns the commands that run zebra, bgpd and FRR's configuration reloader there. */
-export async function defineFrrPrograms(
+export async function prepareFrrDaemonCommands(
   lab: LabLayout,
   { name, namespace }: LabHost,
 ): Promise<readonly SupervisedProgram[]> {
@@ -67,7 +67,7 @@ export const buildFrrReloaderCommand = (
 })
 
 /** Returns the speaker's command with the environment variables that make it use FRR for BGP. */
-export function withFrrMode(lab: LabLayout, speaker: SupervisedProgram): SupervisedProgram {
+export function enableFrrModeForSpeaker(lab: LabLayout, speaker: SupervisedProgram): SupervisedProgram {
   const { frrDirectory, sharedDirectory } = getFrrDirectories(lab, speaker.name)
   const variables = [
     "METALLB_BGP_TYPE=frr",

@@ -1,12 +1,12 @@
 import { setTimeout } from "node:timers/promises"
 import { fetchActorTree, killActor } from "../admin/connect/debug-client.ts"
 import type { ActorTreeNode } from "../supervision/introspection.ts"
-import { type KeyboardShortcut, type LabScreenExtension, runTopScreen } from "../ui/terminal/run.ts"
+import { type KeyboardShortcut, type LabTerminalUiExtension, runTerminalUi } from "../ui/terminal/run.ts"
 import * as actions from "./actions.ts"
 import type { Lab } from "./lab.ts"
 import { getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
-import { buildService, systemNamespace } from "./objects.ts"
-import { type LabState, readLabState } from "./observe.ts"
+import { buildLabServiceManifest, labInstallNamespace } from "./objects.ts"
+import { type LabReachabilityAndRoutes, readLabReachabilityAndRoutes } from "./observe.ts"
 import { listSuggestedLabCommands } from "./view.ts"
 
 /**
@@ -15,16 +15,16 @@ import { listSuggestedLabCommands } from "./view.ts"
  */
 export async function runInteractiveLab(
   lab: Lab,
-  screen: Pick<LabScreenExtension, "banner" | "listen">,
+  screen: Pick<LabTerminalUiExtension, "banner" | "listen">,
   stopped: AbortSignal,
 ): Promise<number> {
   await actions.applyLabPoolsAndPeer(lab)
-  await lab.kube.apply(buildService("web", undefined, true))
-  if (lab.hasRouter) await lab.kube.apply(buildService("shop", "routed", true))
+  await lab.kube.apply(buildLabServiceManifest("web", undefined, true))
+  if (lab.hasRouter) await lab.kube.apply(buildLabServiceManifest("shop", "routed", true))
   if (process.stdout.isTTY && process.stdin.isTTY) {
-    const options = { lab: lab.layout.name, troupeNamespace: systemNamespace }
-    const observeLab = async () => toScreenContent(lab, await readLabState(lab))
-    await runTopScreen(options, stopped, {
+    const options = { lab: lab.layout.name, troupeNamespace: labInstallNamespace }
+    const observeLab = async () => toScreenContent(lab, await readLabReachabilityAndRoutes(lab))
+    await runTerminalUi(options, stopped, {
       observe: observeLab,
       keys: defineKeys(lab, []),
       hints: [...keyHelp, "", ...listSuggestedLabCommands(lab)],
@@ -36,7 +36,7 @@ export async function runInteractiveLab(
 }
 
 /** Converts the lab client's HTTP results and the router's BGP routes to the form that the terminal UI shows. */
-function toScreenContent(lab: Lab, { services, routes }: LabState) {
+function toScreenContent(lab: Lab, { services, routes }: LabReachabilityAndRoutes) {
   const answers = services.flatMap(({ ip, answer = "no answer", ok }) =>
     ip === undefined ? [] : [[ip, { text: answer, ok }] as const],
   )
@@ -53,7 +53,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
   for (const line of listSuggestedLabCommands(lab)) console.log(line)
   let previous = ""
   while (!stopped.aborted) {
-    const observed = await readLabState(lab).catch(() => undefined)
+    const observed = await readLabReachabilityAndRoutes(lab).catch(() => undefined)
     if (observed !== undefined) {
       const services = observed.services.map(
         ({ name, ip, arp, answer, ok }) => `${name} ${ip ?? "pending"} ${arp ?? ""} ${ok ? answer : "no answer"}`,
@@ -117,7 +117,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
       async act() {
         const name = `extra-${added.length + 1}`
         added.push(name)
-        return `Service ${name} has ${await actions.addService(lab, name)}`
+        return `Service ${name} has ${await actions.createLabService(lab, name)}`
       },
     },
     d: {
@@ -125,7 +125,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
       async act() {
         const name = added.pop()
         if (name === undefined) return "no Service was added with s"
-        await lab.kube.remove(buildService(name))
+        await lab.kube.remove(buildLabServiceManifest(name))
         return `deleted Service ${name}`
       },
     },

@@ -46,7 +46,7 @@ const plurals: Readonly<Record<string, string>> = {
 }
 
 /** Returns the API path of the collection that contains the object. */
-export function getCollectionPath(
+export function getApiCollectionPath(
   object: Pick<LabKubernetesObject, "apiVersion" | "kind"> & { namespace?: string | undefined },
 ): string {
   const root = object.apiVersion.includes("/") ? `/apis/${object.apiVersion}` : `/api/${object.apiVersion}`
@@ -74,13 +74,13 @@ export function createKubeClient(url: string): KubeClient {
   }
   const getObjectPath = (object: LabKubernetesObject) => {
     const { namespace, name } = object.metadata
-    return `${getCollectionPath({ ...object, namespace })}/${name}`
+    return `${getApiCollectionPath({ ...object, namespace })}/${name}`
   }
   return {
     url,
     async apply(object) {
       const { name, namespace } = object.metadata
-      const created = await call("POST", getCollectionPath({ ...object, namespace }), object)
+      const created = await call("POST", getApiCollectionPath({ ...object, namespace }), object)
       if (created.status !== 409) return void check(`cannot create ${object.kind} ${name}`, created)
       const patched = await call("PATCH", getObjectPath(object), object, "application/merge-patch+json")
       check(`cannot change ${object.kind} ${name}`, patched)

@@ -4,7 +4,7 @@ import { startEmbeddedApiServer } from "../api-server/index.ts"
 import { convertersByCrdName } from "../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../kubernetes/resources/definitions.ts"
 import { lockLab, cleanUpAndUnlockLab } from "./lock.ts"
-import { withFrrMode, defineFrrPrograms } from "./frr.ts"
+import { enableFrrModeForSpeaker, prepareFrrDaemonCommands } from "./frr.ts"
 import { startEndpointSliceController } from "./endpoints.ts"
 import { type KubeClient, createKubeClient } from "./kube.ts"
 import { getLabApiSocketPath, getLabDebugSocketPath } from "../admin/connect/local-labs.ts"
@@ -17,7 +17,7 @@ import {
   createProcessSupervisor,
   buildTroupeCommand,
 } from "./processes.ts"
-import { isBirdInstalled, defineBirdProgram } from "./router.ts"
+import { isBirdInstalled, prepareBirdRouterCommand } from "./router.ts"
 import { createCleanupFunction } from "./run.ts"
 
 /** A running lab: a local test cluster with an API server, a controller, speakers, a client and optionally a BGP router. */
@@ -101,18 +101,18 @@ export async function startLab(
     })
     undo.push(() => processes.stopAll())
     const hasRouter = !isSimulated && (await isBirdInstalled())
-    if (hasRouter) processes.start(defineBirdProgram(layout))
+    if (hasRouter) processes.start(prepareBirdRouterCommand(layout))
     if (!isSimulated) for (const node of layout.nodes) processes.start(defineNodeAgent(layout, node.name))
     processes.start(defineController(layout))
     if (bgp === "frr")
       for (const node of layout.nodes)
-        for (const program of await defineFrrPrograms(layout, node)) processes.start(program)
+        for (const program of await prepareFrrDaemonCommands(layout, node)) processes.start(program)
     const startSpeaker = (node: string) => {
       const host = getLabNode(layout, node)
       const args = getSpeakerArguments(layout, host, speakerFlags)
       if (simulation !== undefined) return processes.start(simulation.speaker(host, args))
       const program = { name: node, namespace: host.namespace, ...buildTroupeCommand("speaker", ...args) }
-      processes.start(bgp === "frr" ? withFrrMode(layout, program) : program)
+      processes.start(bgp === "frr" ? enableFrrModeForSpeaker(layout, program) : program)
     }
     for (const node of layout.nodes) startSpeaker(node.name)
     return { layout, kube: cluster, processes, hasRouter, bgp, network, macs: network.macs, startSpeaker, stop }
@@ -137,10 +137,10 @@ async function startSimulation(layout: LabLayout) {
 }
 
 async function seed(cluster: KubeClient, layout: LabLayout): Promise<void> {
-  for (const name of ["default", "kube-system", objects.systemNamespace])
-    await cluster.apply(objects.buildNamespace(name))
+  for (const name of ["default", "kube-system", objects.labInstallNamespace])
+    await cluster.apply(objects.buildNamespaceManifest(name))
   for (const host of layout.nodes) {
-    const node = objects.buildNode(host)
+    const node = objects.buildNodeManifest(host)
     await cluster.apply(node)
     await cluster.status(node)
     const pod = objects.buildSpeakerPod(host, false, 0)
@@ -155,7 +155,7 @@ function defineController(layout: LabLayout): SupervisedProgram {
     ...buildTroupeCommand(
       "controller",
       `--kubeconfig=${getKubeconfigPath(layout)}`,
-      `--namespace=${objects.systemNamespace}`,
+      `--namespace=${objects.labInstallNamespace}`,
       // Disable the metrics and health ports. The controller runs in the machine's network namespace, where they may be in use.
       "--port=0",
       "--health-probe-port=0",
@@ -172,7 +172,7 @@ function defineController(layout: LabLayout): SupervisedProgram {
 function getSpeakerArguments(layout: LabLayout, host: LabHost, flags: readonly string[]): readonly string[] {
   return [
     `--kubeconfig=${layout.directory}/node.kubeconfig`,
-    `--namespace=${objects.systemNamespace}`,
+    `--namespace=${objects.labInstallNamespace}`,
     `--node-name=${host.name}`,
     `--pod-name=${objects.buildSpeakerPod(host, true, 0).metadata.name}`,
     `--ml-bindaddr=${host.address}`,

@@ -45,9 +45,9 @@ const subnets = {
 
 export const gossipPort = 7946
 /** The AS number of the nodes. */
-export const nodeAsn = 64512
+export const labNodeAsn = 64512
 /** The AS number of the router. */
-export const routerAsn = 64513
+export const labRouterAsn = 64513
 /** The port on each lab node that forwards connections to the lab's API server. */
 export const apiServerRelayPort = 6443
 

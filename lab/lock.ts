@@ -3,7 +3,7 @@ import { UserError } from "../common/user-error.ts"
 import {
   isLabRootTrusted,
   getLabRootDirectory,
-  labRootVariable,
+  labRootDirectoryEnvVar,
   readLabProcessId,
   readProcessStartTicks,
 } from "../admin/connect/local-labs.ts"
@@ -42,12 +42,12 @@ export async function lockLab(lab: LabLayout): Promise<void> {
     fs.mkdirSync(getLabRootDirectory(), { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new UserError(
-      `Cannot create ${getLabRootDirectory()}: ${describeSystemError(error)}. Set ${labRootVariable} to another directory.`,
+      `Cannot create ${getLabRootDirectory()}: ${describeSystemError(error)}. Set ${labRootDirectoryEnvVar} to another directory.`,
     )
   }
   if (!isLabRootTrusted())
     throw new UserError(
-      `${getLabRootDirectory()} belongs to another user. Set ${labRootVariable} to a directory of your own.`,
+      `${getLabRootDirectory()} belongs to another user. Set ${labRootDirectoryEnvVar} to a directory of your own.`,
     )
   const owner = readLabProcessId(lab.name)
   if (owner !== undefined) {

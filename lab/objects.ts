@@ -1,9 +1,9 @@
 import { omitUndefined } from "../common/omit-undefined.ts"
 import type { LabKubernetesObject } from "./kube.ts"
-import { type LabHost, type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
+import { type LabHost, type LabLayout, labNodeAsn, labRouterAsn } from "./layout.ts"
 
 /** The namespace in which the lab runs Troupe. */
-export const systemNamespace = "metallb-system"
+export const labInstallNamespace = "metallb-system"
 const speakerLabels = { app: "metallb", component: "speaker" }
 /** The label selector of the speaker Pods. */
 export const speakerSelector = Object.entries(speakerLabels)
@@ -16,10 +16,10 @@ const buildObject = (apiVersion: string, kind: string, name: string, namespace?:
   metadata: namespace === undefined ? { name } : { name, namespace },
 })
 
-export const buildNamespace = (name: string): LabKubernetesObject => buildObject("v1", "Namespace", name)
+export const buildNamespaceManifest = (name: string): LabKubernetesObject => buildObject("v1", "Namespace", name)
 
 /** Returns a Ready Node with the host's addresses. */
-export function buildNode(host: LabHost): LabKubernetesObject {
+export function buildNodeManifest(host: LabHost): LabKubernetesObject {
   return {
     apiVersion: "v1",
     kind: "Node",
@@ -43,7 +43,7 @@ export function buildSpeakerPod(host: LabHost, isRunning: boolean, restartCount:
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { name: `speaker-${host.name}`, namespace: systemNamespace, labels: speakerLabels },
+    metadata: { name: `speaker-${host.name}`, namespace: labInstallNamespace, labels: speakerLabels },
     spec: { nodeName: host.name, hostNetwork: true, containers: [{ name: "speaker", image: "troupe" }] },
     status: {
       phase: "Running",
@@ -63,7 +63,7 @@ export function buildSpeakerPod(host: LabHost, isRunning: boolean, restartCount:
 }
 
 const buildCustomResource = (version: string, kind: string, name: string, spec: unknown): LabKubernetesObject => ({
-  ...buildObject(`metallb.io/${version}`, kind, name, systemNamespace),
+  ...buildObject(`metallb.io/${version}`, kind, name, labInstallNamespace),
   spec,
 })
 
@@ -86,8 +86,8 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKube
     }),
     buildCustomResource("v1beta1", "BGPAdvertisement", "routed", { ipAddressPools: ["routed"] }),
     buildCustomResource("v1beta2", "BGPPeer", "router", {
-      myASN: nodeAsn,
-      peerASN: routerAsn,
+      myASN: labNodeAsn,
+      peerASN: labRouterAsn,
       peerAddress: lab.router.address,
       dualStackAddressFamily: true,
       enableGracefulRestart: true,
@@ -96,7 +96,7 @@ export function buildLabConfiguration(lab: LabLayout, hasRouter = true): LabKube
 }
 
 /** Returns a LoadBalancer Service with port 80, IPv4 or dual-stack. */
-export function buildService(name: string, pool?: string, isDualStack = false): LabKubernetesObject {
+export function buildLabServiceManifest(name: string, pool?: string, isDualStack = false): LabKubernetesObject {
   return {
     apiVersion: "v1",
     kind: "Service",

@@ -1,11 +1,11 @@
 import type { LabKubernetesObject } from "./kube.ts"
 import type { Lab } from "./lab.ts"
-import { type RouterRoute, readRouterRoutes } from "./router.ts"
+import { type LabRouterBgpRoute, readLabRouterBgpRoutes } from "./router.ts"
 
 /** The observed state of a lab: the result of an HTTP request to each Service address, and the routes of the lab's router. */
-export interface LabState {
+export interface LabReachabilityAndRoutes {
   readonly services: readonly ServiceReachability[]
-  readonly routes: readonly RouterRoute[]
+  readonly routes: readonly LabRouterBgpRoute[]
 }
 
 export interface ServiceReachability {
@@ -22,10 +22,10 @@ export interface ServiceReachability {
 }
 
 /** Sends an HTTP request from the lab's client to every Service address, and reads the BGP routes of the lab's router. */
-export async function readLabState(lab: Lab): Promise<LabState> {
+export async function readLabReachabilityAndRoutes(lab: Lab): Promise<LabReachabilityAndRoutes> {
   const [services, routes] = await Promise.all([
     lab.kube.list("/api/v1/services"),
-    lab.hasRouter ? readRouterRoutes(lab.layout) : [],
+    lab.hasRouter ? readLabRouterBgpRoutes(lab.layout) : [],
   ])
   const balanced = services.filter((service) => (service["spec"] as { type?: string }).type === "LoadBalancer")
   return {

@@ -1,4 +1,4 @@
-import { getLabRootDirectory, labRootVariable } from "../admin/connect/local-labs.ts"
+import { getLabRootDirectory, labRootDirectoryEnvVar } from "../admin/connect/local-labs.ts"
 import { UserError } from "../common/user-error.ts"
 import { listMissingCapabilities } from "./lock.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
@@ -57,7 +57,7 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
 export function restartInUserNamespace(): never {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const unshare = ["unshare", ...userNamespaceFlags, "sh", "-ec", `${mountNetnsDirectory}; exec "$@"`, "-", ...command]
-  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootVariable]: getLabRootDirectory() }
+  const env = { ...process.env, [userNamespaceVariable]: "true", [labRootDirectoryEnvVar]: getLabRootDirectory() }
   process.execve?.("/usr/bin/env", ["env", ...unshare], env)
   throw new UserError("Cannot enter a user namespace. Use --network simulated.")
 }

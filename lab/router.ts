@@ -1,9 +1,9 @@
 import fs from "node:fs"
-import { type LabLayout, nodeAsn, routerAsn } from "./layout.ts"
+import { type LabLayout, labNodeAsn, labRouterAsn } from "./layout.ts"
 import type { SupervisedProgram } from "./processes.ts"
 import { isProgramInstalled, runProgram } from "./run.ts"
 
-export interface RouterRoute {
+export interface LabRouterBgpRoute {
   readonly prefix: string
   readonly nextHops: readonly string[]
 }
@@ -18,7 +18,7 @@ export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bi
  * Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs` enables BFD at that
  * interval.
  */
-export function defineBirdProgram(lab: LabLayout, bfdMs?: number): SupervisedProgram {
+export function prepareBirdRouterCommand(lab: LabLayout, bfdMs?: number): SupervisedProgram {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))
   return {
@@ -33,8 +33,8 @@ function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
   const neighbours = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
-  local ${lab.router.address} as ${routerAsn};
-  neighbor ${node.address} as ${nodeAsn};
+  local ${lab.router.address} as ${labRouterAsn};
+  neighbor ${node.address} as ${labNodeAsn};
   passive on;
   bfd ${bfdMs === undefined ? "off" : "on"};
   graceful restart aware;
@@ -54,7 +54,7 @@ ${[...bfd, ...neighbours].join("\n")}
 }
 
 /** Returns the router's BGP table, or an empty list if BIRD does not respond. */
-export async function readRouterRoutes(lab: LabLayout): Promise<readonly RouterRoute[]> {
+export async function readLabRouterBgpRoutes(lab: LabLayout): Promise<readonly LabRouterBgpRoute[]> {
   const { out } = await runProgram("birdc", ["-s", getControlSocketPath(lab), "show", "route"])
   return parseBirdRoutes(out)
 }
@@ -68,7 +68,7 @@ export async function readKernelNextHops(lab: LabLayout, prefix: string): Promis
 }
 
 /** Parses `birdc show route`. A prefix starts a group, to which the indented `via` lines belong. Further paths omit the prefix. */
-export function parseBirdRoutes(birdcOutput: string): readonly RouterRoute[] {
+export function parseBirdRoutes(birdcOutput: string): readonly LabRouterBgpRoute[] {
   const routes = new Map<string, string[]>()
   let prefix: string | undefined
   for (const line of birdcOutput.split("\n")) {

@@ -6,7 +6,7 @@ import { formatThrownError } from "./describe.ts"
 import type { ChildSupervisor } from "./family.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime } from "./kernel.ts"
-import { type ActorSystemMessage, Mailbox, cancelledMessageMarker } from "./mailbox.ts"
+import { type ActorRuntimeNotification, Mailbox, cancelledMessageMarker } from "./mailbox.ts"
 import type { ActorRef } from "./reference.ts"
 import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
@@ -94,7 +94,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
     this.#schedule()
   }
 
-  post(letter: ActorSystemMessage): void {
+  post(letter: ActorRuntimeNotification): void {
     if (this.isEnding) return
     this.mailbox.post(letter)
     this.#schedule()

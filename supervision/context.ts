@@ -1,6 +1,6 @@
 import type { ChildActorSpec, Context, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import type { ActorInstance } from "./cell.ts"
-import { NamedTimers } from "./named-timers.ts"
+import { NamedActorTimers } from "./named-timers.ts"
 import type { ActorRef } from "./reference.ts"
 import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 
@@ -14,7 +14,7 @@ export class ActorContext implements Context<unknown> {
   readonly #cell: ActorInstance
   readonly self: ActorRef<unknown>
   #log: Log | undefined
-  #timers: NamedTimers | undefined
+  #timers: NamedActorTimers | undefined
   #watches: Map<string, Watch> | undefined
   #asks: Set<CancelFunction> | undefined
 
@@ -31,8 +31,8 @@ export class ActorContext implements Context<unknown> {
     return (this.#log ??= addActorField(this.#cell.kernel.log, this.#cell.location))
   }
 
-  get timers(): NamedTimers {
-    return (this.#timers ??= new NamedTimers(this.#cell))
+  get timers(): NamedActorTimers {
+    return (this.#timers ??= new NamedActorTimers(this.#cell))
   }
 
   send<M>(to: ActorRef<M>, message: M): void {

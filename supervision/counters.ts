@@ -1,20 +1,20 @@
 import type { ActorSystemCounters } from "./introspection.ts"
 
 /** The actor and message counters of one thread. */
-export interface ThreadCounters {
+export interface ThreadActorCounters {
   readonly counters: ActorSystemCounters
-  readonly deadLetters: Readonly<Partial<Record<DeadLetterReason, number>>>
+  readonly deadLetters: Readonly<Partial<Record<UndeliveredMessageReason, number>>>
 }
 
-export const emptyThreadCounters: ThreadCounters = {
+export const emptyThreadActorCounters: ThreadActorCounters = {
   counters: { deadLetters: 0, restarts: 0, actors: 0, messages: 0 },
   deadLetters: {},
 }
 
 /** Adds two sets of counters. `counters.deadLetters` is recomputed as the total of all reasons. */
-export function addThreadCounters(a: ThreadCounters, b: ThreadCounters): ThreadCounters {
+export function addThreadActorCounters(a: ThreadActorCounters, b: ThreadActorCounters): ThreadActorCounters {
   const deadLetters = { ...a.deadLetters }
-  for (const [reason, count] of Object.entries(b.deadLetters) as [DeadLetterReason, number][])
+  for (const [reason, count] of Object.entries(b.deadLetters) as [UndeliveredMessageReason, number][])
     deadLetters[reason] = (deadLetters[reason] ?? 0) + count
   return {
     counters: {
@@ -28,7 +28,7 @@ export function addThreadCounters(a: ThreadCounters, b: ThreadCounters): ThreadC
 }
 
 /** The reason that a message was not delivered. */
-export type DeadLetterReason =
+export type UndeliveredMessageReason =
   | "no-such-actor"
   /** The recipient has exited or restarted since the reference to it was created. */
   | "stale"

@@ -2,10 +2,10 @@ import type { ActorInstance, ResolvedChildActorSpec } from "./cell.ts"
 import { Fifo } from "./fifo.ts"
 import {
   defaultSupervisionPolicy,
-  type SupervisorEffect,
-  decideOnChildExit,
-  type SupervisedChild,
-  type SupervisorState,
+  type ActorSupervisorAction,
+  planRestartsAfterActorExit,
+  type SupervisedChildActor,
+  type ActorSupervisorState,
 } from "./policy.ts"
 import type { CancelFunction } from "./environment.ts"
 
@@ -15,7 +15,7 @@ import type { CancelFunction } from "./environment.ts"
  */
 const siblingWaitMs = 5_000
 
-interface Child extends SupervisedChild {
+interface Child extends SupervisedChildActor {
   readonly spec: ResolvedChildActorSpec
   failures: number
   readySinceMs: number | undefined
@@ -32,7 +32,7 @@ interface RestartPlan {
   readonly afterMs: number
 }
 
-/** Manages the children of one actor and performs the restarts that `decideOnChildExit` decides. */
+/** Manages the children of one actor and performs the restarts that `planRestartsAfterActorExit` decides. */
 export class ChildSupervisor {
   readonly #owner: ActorInstance
   readonly #children = new Map<string, Child>()
@@ -40,7 +40,7 @@ export class ChildSupervisor {
   readonly #leaving = new Set<ActorInstance>()
   /** The most recently removed child for each ID. */
   readonly #leavingById = new Map<string, ActorInstance>()
-  #supervisor: SupervisorState
+  #supervisor: ActorSupervisorState
   readonly #toStart = new Fifo<ActorInstance>()
   #starting: ActorInstance | undefined
   #isStartScheduled = false
@@ -149,13 +149,19 @@ export class ChildSupervisor {
     const { kernel } = this.#owner
     const exit = cell.exit ?? { reason: "normal" }
     const { id } = child.spec
-    const [next, effects] = decideOnChildExit(this.#supervisor, id, exit, this.#nowMs(), kernel.environment.random)
+    const [next, effects] = planRestartsAfterActorExit(
+      this.#supervisor,
+      id,
+      exit,
+      this.#nowMs(),
+      kernel.environment.random,
+    )
     this.#supervisor = next
     const stop = effects.find((effect) => effect.kind === "stop")?.ids ?? []
     for (const effect of effects) this.#perform(effect, child, stop)
   }
 
-  #perform(effect: SupervisorEffect, child: Child, stop: readonly string[]): void {
+  #perform(effect: ActorSupervisorAction, child: Child, stop: readonly string[]): void {
     switch (effect.kind) {
       case "stop":
         return

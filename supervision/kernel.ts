@@ -3,21 +3,26 @@ import { find as findNact } from "nact/lib/system-map.js"
 import { start as startNact } from "nact/lib/system.js"
 import type { ChildActorSpec, ActorExit, Log, ThreadActorSpec, ActorRequestResult } from "./actor.ts"
 import { ActorInstance, type ResolvedChildActorSpec } from "./cell.ts"
-import { type DeadLetterReason, emptyThreadCounters, addThreadCounters, type ThreadCounters } from "./counters.ts"
+import {
+  type UndeliveredMessageReason,
+  emptyThreadActorCounters,
+  addThreadActorCounters,
+  type ThreadActorCounters,
+} from "./counters.ts"
 import { ChildSupervisor } from "./family.ts"
 import { NactLibraryAdapter } from "./nact-adapter.ts"
 import type { ActorRef } from "./reference.ts"
 import { ActorRunQueue } from "./run-queue.ts"
-import { defaultThreadLivenessCheck, createThreadSpec } from "./thread-host.ts"
+import { defaultThreadLivenessCheck, createWorkerThreadActorSpec } from "./thread-host.ts"
 import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 import { omitUndefined } from "../common/omit-undefined.ts"
 import { err, ok } from "../common/result.ts"
 
 /** A message that could not be delivered. */
-export interface DeadLetter {
+export interface UndeliveredActorMessage {
   readonly to: ActorRef<never>
   readonly message: unknown
-  readonly reason: DeadLetterReason
+  readonly reason: UndeliveredMessageReason
 }
 
 /** The channel to another thread. */
@@ -31,7 +36,7 @@ export interface ActorRuntimeOptions {
   readonly thread: string
   readonly environment: ActorEnvironment
   readonly log: Log
-  readonly deadLetter?: ((letter: DeadLetter) => void) | undefined
+  readonly deadLetter?: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly crashed?: ((path: string, error: string) => void) | undefined
   /** The path prefix of this thread's top-level actors. Empty in the main thread. */
   readonly base: string
@@ -53,7 +58,7 @@ export class ActorRuntime {
   readonly nact: NactLibraryAdapter
   /** The root supervisor, which is the parent of all top-level actors. If it crashes, the actor system stops. */
   readonly guardian: ActorInstance
-  readonly deadLetters = new Map<DeadLetterReason, number>()
+  readonly deadLetters = new Map<UndeliveredMessageReason, number>()
   messages = 0
   restarts = 0
   /** The channels to the child threads, keyed by the path of each thread's top-level actor. */
@@ -61,10 +66,10 @@ export class ActorRuntime {
   /** The channel to the parent thread, and the path of this thread's top-level actor. Undefined in the main thread. */
   uplink: { readonly link: InterThreadChannel; readonly rootPath: string } | undefined
   /** The latest counters from each child thread, keyed by the `uid` of the actor that runs in that thread. */
-  readonly threadCounters = new Map<number, ThreadCounters>()
-  #retired: ThreadCounters = emptyThreadCounters
+  readonly threadCounters = new Map<number, ThreadActorCounters>()
+  #retired: ThreadActorCounters = emptyThreadActorCounters
   readonly crashed: ActorRuntimeOptions["crashed"]
-  readonly #sink: ((letter: DeadLetter) => void) | undefined
+  readonly #sink: ((letter: UndeliveredActorMessage) => void) | undefined
   readonly #cells = new Map<string, ActorInstance>()
   readonly #asks = new Map<number, (reply: unknown) => void>()
   #uid: number
@@ -128,7 +133,7 @@ export class ActorRuntime {
     if (entry.kind === "inline")
       return this.spawn<unknown, unknown, M>(parent, omitUndefined({ ...common, actor: entry.actor }))
     const liveness = thread.liveness ?? defaultThreadLivenessCheck
-    const cell = this.#getSupervisor(parent).add(createThreadSpec({ ...common, url: entry.url, liveness }))
+    const cell = this.#getSupervisor(parent).add(createWorkerThreadActorSpec({ ...common, url: entry.url, liveness }))
     return { thread: id, path: cell.location, uid: 0 }
   }
 
@@ -150,7 +155,7 @@ export class ActorRuntime {
     cell.accept(message, isUrgent)
   }
 
-  deadLetter(to: ActorRef<never>, message: unknown, reason: DeadLetterReason): void {
+  deadLetter(to: ActorRef<never>, message: unknown, reason: UndeliveredMessageReason): void {
     this.deadLetters.set(reason, (this.deadLetters.get(reason) ?? 0) + 1)
     this.#sink?.({ to, message, reason })
   }
@@ -210,11 +215,11 @@ export class ActorRuntime {
   }
 
   /** Returns the counters of this thread plus those last reported by current and former child threads. */
-  sumCounters(): ThreadCounters {
+  sumCounters(): ThreadActorCounters {
     const threads = [...this.threadCounters.values(), this.#retired]
     const counters = { deadLetters: 0, restarts: this.restarts, actors: this.#actors, messages: this.messages }
     const own = { counters, deadLetters: Object.fromEntries(this.deadLetters) }
-    return [...threads, own].reduce(addThreadCounters, emptyThreadCounters)
+    return [...threads, own].reduce(addThreadActorCounters, emptyThreadActorCounters)
   }
 
   /** Adds the counters of a thread that has exited to the totals. Its actor count is left out, because those actors are gone. */
@@ -222,7 +227,7 @@ export class ActorRuntime {
     const last = this.threadCounters.get(uid)
     if (last === undefined) return
     this.threadCounters.delete(uid)
-    this.#retired = addThreadCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
+    this.#retired = addThreadActorCounters(this.#retired, { ...last, counters: { ...last.counters, actors: 0 } })
   }
 
   /** Calls `onEnded` when the root supervisor and all other actors have exited. */

@@ -8,14 +8,14 @@ export const defaultMailboxLimits: MailboxLimits = { capacity: 10_000, overflow:
  * built on delivery, so a timer that was cancelled in the meantime delivers nothing. Notifications do not count against the
  * mailbox's capacity.
  */
-export interface ActorSystemMessage {
+export interface ActorRuntimeNotification {
   /** Builds the message to deliver. Returns undefined if the timer or watch that caused the message has been cancelled. */
   open(): { readonly message: unknown } | undefined
 }
 
 class Sealed {
-  readonly letter: ActorSystemMessage
-  constructor(letter: ActorSystemMessage) {
+  readonly letter: ActorRuntimeNotification
+  constructor(letter: ActorRuntimeNotification) {
     this.letter = letter
   }
 }
@@ -55,7 +55,7 @@ export class Mailbox {
     return this.#dropOldestMessage(lane)
   }
 
-  post(letter: ActorSystemMessage): void {
+  post(letter: ActorRuntimeNotification): void {
     this.#systemMessages++
     this.#ordinary.push(new Sealed(letter))
   }

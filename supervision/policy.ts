@@ -9,7 +9,7 @@ export const defaultSupervisionPolicy: SupervisionPolicy = {
 }
 
 /** The information about a child actor that its supervisor needs to decide whether and when to restart it. */
-export interface SupervisedChild {
+export interface SupervisedChildActor {
   readonly restart: ActorRestartPolicy
   /** The number of consecutive restarts, which determines the backoff. It is reset once the child has run long enough. */
   readonly failures: number
@@ -17,18 +17,18 @@ export interface SupervisedChild {
   readonly readySinceMs: number | undefined
 }
 
-export interface SupervisorState {
+export interface ActorSupervisorState {
   readonly policy: SupervisionPolicy
   /**
    * The children in start order. This is the runtime's own map and not a copy, because copying it on each crash would be too
    * slow.
    */
-  readonly children: ReadonlyMap<string, SupervisedChild>
+  readonly children: ReadonlyMap<string, SupervisedChildActor>
   /** The monotonic times of the recent restarts that still count toward the supervisor's restart limit. */
   readonly recentMs: readonly number[]
 }
 
-export type SupervisorEffect =
+export type ActorSupervisorAction =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
@@ -41,13 +41,13 @@ export type SupervisorEffect =
  * Decides which child actors to stop and restart after child `id` has exited. It only returns the actions, and the caller
  * performs them. The caller must also store the `failures` count of the `start` action on the child that exited.
  */
-export function decideOnChildExit(
-  supervisor: SupervisorState,
+export function planRestartsAfterActorExit(
+  supervisor: ActorSupervisorState,
   id: string,
   exit: Pick<ActorExit, "reason" | "error">,
   nowMs: number,
   random: Pick<RandomNumberSource, "u32">,
-): [SupervisorState, SupervisorEffect[]] {
+): [ActorSupervisorState, ActorSupervisorAction[]] {
   const child = supervisor.children.get(id)
   if (child === undefined) return [supervisor, []]
   if (!shouldRestart(child.restart, exit)) return [supervisor, [{ kind: "forget", ids: [id] }]]
@@ -66,7 +66,7 @@ export function decideOnChildExit(
   const siblings = affected.filter((other) => other !== id)
   const leaving = siblings.filter((other) => supervisor.children.get(other)?.restart === "temporary")
   const starting = affected.filter((other) => !leaving.includes(other))
-  const effects: SupervisorEffect[] = []
+  const effects: ActorSupervisorAction[] = []
   if (siblings.length > 0) effects.push({ kind: "stop", ids: siblings.toReversed() })
   if (leaving.length > 0) effects.push({ kind: "forget", ids: leaving })
   effects.push({
@@ -82,14 +82,14 @@ const shouldRestart = (restart: ActorRestartPolicy, { reason }: Pick<ActorExit, 
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
 /** Returns the IDs of the child actors to restart after child `id` has exited. The list includes `id`. */
-function listAffected({ policy: { strategy }, children }: SupervisorState, id: string): readonly string[] {
+function listAffected({ policy: { strategy }, children }: ActorSupervisorState, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]
   return strategy === "one_for_all" ? ids : ids.slice(ids.indexOf(id))
 }
 
 /** Returns true if the child ran long enough for its backoff to be reset. */
-function wasStable(child: SupervisedChild, policy: SupervisionPolicy, nowMs: number): boolean {
+function wasStable(child: SupervisedChildActor, policy: SupervisionPolicy, nowMs: number): boolean {
   const quietMs = Math.max(policy.intensity.withinMs, policy.backoff.maxMs)
   return child.readySinceMs !== undefined && nowMs - child.readySinceMs >= quietMs
 }

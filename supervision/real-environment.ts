@@ -12,12 +12,12 @@ import type {
 import { err } from "../common/result.ts"
 
 /** Overrides for parts of the environment, such as the packet sockets and timers of a packet thread. */
-export type EnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & {
+export type ActorEnvironmentOverrides = Partial<Omit<ActorEnvironment, "network">> & {
   readonly network?: Partial<SocketApi>
 }
 
 /** Creates an environment that uses the system clock, secure random numbers and Node's sockets. */
-export function createRealEnvironment(overrides: EnvironmentOverrides = {}): ActorEnvironment {
+export function createRealActorEnvironment(overrides: ActorEnvironmentOverrides = {}): ActorEnvironment {
   return {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     timers: { after: startTimer },

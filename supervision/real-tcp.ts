@@ -88,13 +88,13 @@ function startConnection(
 }
 
 /** A listening TCP server, with functions that set socket options which Node does not support. */
-export interface ConfiguredTcpServer {
+export interface TcpServerWithSocketOptions {
   readonly server: net.Server
   readonly port: number
   readonly setKey: NonNullable<TcpListener["setKey"]>
-  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<ConfiguredTcpServer["setKey"]>
+  readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<TcpServerWithSocketOptions["setKey"]>
 }
-type PrepareListener = (at: TcpListenOptions) => Promise<Result<ConfiguredTcpServer, NetworkError>>
+type PrepareListener = (at: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
 /** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
 export const createTcpListenFunction =

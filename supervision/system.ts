@@ -1,13 +1,13 @@
 import type { Ref } from "nact"
 import type { ChildActorSpec, ActorExit, Log, ActorRequestResult } from "./actor.ts"
 import type { ActorSystemCounters, ActorTreeNode } from "./introspection.ts"
-import type { DeadLetterReason } from "./counters.ts"
-import { type DeadLetter, ActorRuntime } from "./kernel.ts"
+import type { UndeliveredMessageReason } from "./counters.ts"
+import { type UndeliveredActorMessage, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 
-export type { DeadLetterReason } from "./counters.ts"
-export type { DeadLetter } from "./kernel.ts"
+export type { UndeliveredMessageReason } from "./counters.ts"
+export type { UndeliveredActorMessage } from "./kernel.ts"
 
 export interface ActorSystemOptions {
   /** A descriptive name of the actor system. It is not part of actor paths. */
@@ -15,7 +15,7 @@ export interface ActorSystemOptions {
   readonly environment: ActorEnvironment
   readonly log: Log
   /** Called for each undeliverable message. Must not throw. */
-  readonly deadLetter?: (letter: DeadLetter) => void
+  readonly deadLetter?: (letter: UndeliveredActorMessage) => void
   /** Called when an actor of this thread or a child thread crashes. Must not throw. */
   readonly crashed?: (path: string, error: string) => void
 }
@@ -40,7 +40,7 @@ export interface ActorSystem {
   /** Crashes the actor at `path`. Resolves to false if there is none. */
   kill(path: string, reason?: string): Promise<boolean>
   counters(): ActorSystemCounters
-  deadLetters(): Readonly<Partial<Record<DeadLetterReason, number>>>
+  deadLetters(): Readonly<Partial<Record<UndeliveredMessageReason, number>>>
   /** Stops all actors in reverse start order. Resolves when no actor, timer or thread is left. */
   stop(): Promise<void>
   /** Resolves with `normal` after `stop`, or with `crash` if a top-level actor exceeded its restart limit. */

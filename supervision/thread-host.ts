@@ -46,7 +46,7 @@ const maxHungWorkers = 2
 const hungWorkers = new Map<string, Set<Promise<void>>>()
 
 /** Creates the child spec of an actor that runs in a worker thread. */
-export function createThreadSpec(thread: WorkerThreadSpec): ResolvedChildActorSpec {
+export function createWorkerThreadActorSpec(thread: WorkerThreadSpec): ResolvedChildActorSpec {
   const { id, config, restart, shutdownMs, started } = thread
   return omitUndefined({
     id,

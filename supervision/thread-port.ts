@@ -1,5 +1,5 @@
 import type { ActorExit } from "./actor.ts"
-import type { ThreadCounters } from "./counters.ts"
+import type { ThreadActorCounters } from "./counters.ts"
 import type { ActorTreeNode } from "./introspection.ts"
 import type { ActorRuntime, InterThreadChannel } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
@@ -32,9 +32,9 @@ export type ThreadControlMessage =
   | { readonly kind: "hello" }
   | { readonly kind: "ready" }
   | { readonly kind: "ping" }
-  | { readonly kind: "pong"; readonly counted: ThreadCounters }
+  | { readonly kind: "pong"; readonly counted: ThreadActorCounters }
   | { readonly kind: "stop" }
-  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ThreadCounters }
+  | { readonly kind: "ended"; readonly exit: ActorExit; readonly counted: ThreadActorCounters }
 
 export interface ThreadChannelOptions {
   readonly kernel: ActorRuntime

@@ -2,12 +2,12 @@ import type { AddressProbeResult } from "../../config/address-probes.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Actor } from "../../supervision/actor.ts"
 import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { compileInterfacePattern, decideInterfaceProtocols } from "../layer2/selection.ts"
+import { compileInterfacePattern, decideInterfaceArpNdpSupport } from "../layer2/selection.ts"
 
 /** The configuration of the thread that probes addresses. */
 export interface AddressConflictDetectorConfig {
@@ -50,7 +50,7 @@ async function detect(
   if (!exclude.ok || !interfaces.ok) return { kind: "failed" }
   const protocol = getIpFamily(address) === "ipv4" ? "arp" : "ndp"
   const usable = interfaces.value.filter(
-    (link) => !link.loopback && decideInterfaceProtocols(link, exclude.value).decision[protocol],
+    (link) => !link.loopback && decideInterfaceArpNdpSupport(link, exclude.value).decision[protocol],
   )
   // Check this node's own addresses first, because a host does not answer its own ARP or NDP probes.
   const owner = usable.find(({ addresses }) => addresses.some((own) => parseIp(own.address) === address))
@@ -105,5 +105,5 @@ function buildProbeFrame({ mac, addresses }: NetworkInterface, target: Ip, isRet
   if (getIpFamily(target) === "ipv4") return buildArpRequestFrame({ mac, senderIp: undefined, target, to: undefined })
   const linkLocal = isRetry ? addresses.find(({ address }) => address.startsWith("fe80:")) : undefined
   const senderIp = parseIp(linkLocal?.address ?? "") ?? ("::" as Ip)
-  return buildSolicitationFrame({ mac, senderIp, target, to: undefined })
+  return buildNeighborSolicitationFrame({ mac, senderIp, target, to: undefined })
 }

@@ -2,7 +2,7 @@ import type { ConfigurationCondition } from "../../config/cluster-api.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import { getIngressIps } from "../../decisions/allocation/pending-write.ts"
@@ -11,7 +11,7 @@ import type {
   PoolMessage,
   ServiceReconcileRequest,
   ServiceReconcileResult,
-  StatusWriterMessage,
+  ServiceStatusWriterMessage,
   AllocatorContext,
 } from "./messages.ts"
 import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
@@ -23,7 +23,7 @@ import type { RetainedAddressPersister } from "./retention-sync.ts"
 
 /** The settings of the address allocator, and references to the actors that it sends messages to. */
 export interface AllocatorConfig {
-  readonly writer: ActorRef<StatusWriterMessage>
+  readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
@@ -114,9 +114,9 @@ export interface AllocatorState {
   running: RunningReconcile | undefined
   reconciles: number
   /** The work queue metrics of Service reconciles. */
-  readonly deciding: WorkQueueMeter
+  readonly deciding: WorkQueueMetricsRecorder
   /** The work queue metrics of configuration changes. */
-  readonly configuring: WorkQueueMeter
+  readonly configuring: WorkQueueMetricsRecorder
   /**
    * The number of Service and configuration updates. `updateErrors` counts those that left a Service without an
    * address.
@@ -153,8 +153,8 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
     stalled: new Set(),
     running: undefined,
     reconciles: 0,
-    deciding: createWorkQueueMeter(() => clock.monotonicMs()),
-    configuring: createWorkQueueMeter(() => clock.monotonicMs()),
+    deciding: createWorkQueueMetricsRecorder(() => clock.monotonicMs()),
+    configuring: createWorkQueueMetricsRecorder(() => clock.monotonicMs()),
     updates: 0,
     updateErrors: 0,
     isReady: false,
@@ -165,7 +165,7 @@ export function createAllocatorState(config: AllocatorConfig, context: Allocator
  * Sorts Services into the order in which their existing addresses are registered with the pools: most addresses first, then by
  * key. If two Services conflict over an address, the earlier one keeps it.
  */
-export const sortServicesForAddressAdoption = (
+export const sortServicesForAddressRestore = (
   services: Iterable<readonly [ServiceKey, AdoptionCandidate]>,
 ): ServiceKey[] =>
   Array.from(services, ([key, { facts, last }]) => ({
@@ -181,7 +181,7 @@ interface AdoptionCandidate {
 }
 
 /** Queues a Service to have its address allocation reconciled. Does nothing if the allocator does not manage the Service. */
-export function enqueueService(state: AllocatorState, key: ServiceKey): void {
+export function enqueueServiceForAllocation(state: AllocatorState, key: ServiceKey): void {
   const entry = state.services.get(key)
   if (entry === undefined) return
   state.converging.add(entry.facts)

@@ -1,23 +1,28 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { type AllocatorConfig, type AllocatorState, enqueueService, createAllocatorState } from "./allocator-state.ts"
+import {
+  type AllocatorConfig,
+  type AllocatorState,
+  enqueueServiceForAllocation,
+  createAllocatorState,
+} from "./allocator-state.ts"
 import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
 import type { AllocatorInternalMessage, AllocatorMessage, AllocatorContext } from "./messages.ts"
 import { countAddressesInUse, collectAllocatorMetrics, toPoolStatus } from "./metrics.ts"
-import { areAllPoolsUp, applyPoolConfiguration } from "./pool-set.ts"
+import { haveAllPoolActorsStarted, applyPoolConfiguration } from "./pool-set.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
 import { serviceAllocationActor, type ServiceAllocationConfig } from "./service.ts"
 import {
   startAllocatorResync,
   onAddressReleased,
-  onServiceActorStarted,
+  requeueServiceAfterActorCrash,
   reconcileNextService,
   onServiceReconciled,
   exemptFromConflictProbe,
 } from "./reconcile.ts"
 import { RetainedAddressPersister } from "./retention-sync.ts"
-import { findAddressesInServices } from "../../decisions/allocation/addresses-in-use.ts"
+import { findServiceAddressesNotFromPools } from "../../decisions/allocation/addresses-in-use.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 
 type Message = AllocatorMessage | AllocatorInternalMessage
@@ -62,7 +67,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "retention-due":
       return state.retentionSync?.sync()
     case "pool-wait-over":
-      for (const key of state.waitingForPool ?? []) enqueueService(state, key)
+      for (const key of state.waitingForPool ?? []) enqueueServiceForAllocation(state, key)
       state.waitingForPool = undefined
       return
     case "probe-results":
@@ -84,7 +89,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       if (pool === undefined) return
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
-      state.arePoolsUp = areAllPoolsUp(state)
+      state.arePoolsUp = haveAllPoolActorsStarted(state)
       // A restarted pool actor has lost its allocations, so register the Services' addresses with it again. On its first start,
       // loading the configuration has already triggered this.
       return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
@@ -102,12 +107,12 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       return
     }
     case "service-up":
-      return onServiceActorStarted(state, message.key)
+      return requeueServiceAfterActorCrash(state, message.key)
     case "reconciled":
       onServiceReconciled(state, message, context)
       return removeIfFinished(state, message.key, context)
     case "retry":
-      for (const key of state.stalled) enqueueService(state, key)
+      for (const key of state.stalled) enqueueServiceForAllocation(state, key)
       return state.stalled.clear()
     case "pool-statuses-due":
       return writePoolStatuses(state, context)
@@ -146,7 +151,7 @@ function onSynced(state: AllocatorState, existing: ReadonlySet<ServiceKey>, cont
 
 function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", context: AllocatorContext): void {
   const { address, mac, services = [] } = state.probes?.evaluate(data) ?? {}
-  for (const key of services) enqueueService(state, key)
+  for (const key of services) enqueueServiceForAllocation(state, key)
   // Record the Event on the Service that would have been assigned the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
@@ -179,7 +184,10 @@ function onServiceUpdated(
   context: AllocatorContext,
 ): void {
   const entry = state.services.get(key)
-  state.reservations.setKnownUses(key, service && findAddressesInServices(service, state.config.loadBalancerClass))
+  state.reservations.setKnownUses(
+    key,
+    service && findServiceAddressesNotFromPools(service, state.config.loadBalancerClass),
+  )
   const isManaged = service !== undefined && (service.loadBalancerClass ?? "") === state.config.loadBalancerClass
   if (!isManaged) return entry && onServiceDeleted(state, key, context)
   if (entry !== undefined) {
@@ -187,7 +195,7 @@ function onServiceUpdated(
     entry.isDeleted = false
     entry.isDirty = true
   } else {
-    if (!needsReconcile(service)) return
+    if (!needsAllocationReconcile(service)) return
     const { writer, history } = state.config
     const config = omitUndefined<ServiceAllocationConfig>({ key, allocator: context.self, writer, history })
     const ref = context.spawn({ id: `services/${key}`, actor: serviceAllocationActor, config })
@@ -200,11 +208,11 @@ function onServiceUpdated(
       isDeleted: false,
     })
   }
-  enqueueService(state, key)
+  enqueueServiceForAllocation(state, key)
 }
 
 /** Returns true for a LoadBalancer Service, and for a former one whose status or annotation must be cleared. */
-export const needsReconcile = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
+export const needsAllocationReconcile = ({ type, ingress, annotations, conditions }: ServiceFacts): boolean =>
   type === "LoadBalancer" ||
   ingress.length > 0 ||
   annotations[allocatedFromPoolAnnotation] !== undefined ||
@@ -225,7 +233,8 @@ function removeIfFinished(state: AllocatorState, key: ServiceKey, context: Alloc
   const entry = state.services.get(key)
   const decision = entry?.last?.verdict?.decision
   const isIdle = decision?.state === "not-wanted" && !decision.hasChanged && !state.converging.has(key)
-  if (entry?.isDeleted || (entry && isIdle && !needsReconcile(entry.facts))) removeService(state, key, context)
+  if (entry?.isDeleted || (entry && isIdle && !needsAllocationReconcile(entry.facts)))
+    removeService(state, key, context)
 }
 
 function removeService(state: AllocatorState, key: ServiceKey, context: AllocatorContext): void {

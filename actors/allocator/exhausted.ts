@@ -29,7 +29,7 @@ export function cacheExhaustedPools(
 }
 
 /** Removes a pool from the cache of exhausted pools after it released an address. Omit `pool` to clear the whole cache. */
-export function invalidateExhaustedPools(state: State, pool?: string): void {
+export function invalidateExhaustedPoolCache(state: State, pool?: string): void {
   if (state.running !== undefined) state.running.mayHaveChanged = true
   const { exhausted } = state.directory
   if (exhausted.size === 0 || (pool !== undefined && !exhausted.has(pool))) return
@@ -38,7 +38,7 @@ export function invalidateExhaustedPools(state: State, pool?: string): void {
 }
 
 /** Returns a "pool exhausted" response if the pool is known to be full, or undefined if the pool must be asked. */
-export function findCachedPoolRefusal(
+export function findCachedPoolExhaustedResponse(
   exhausted: ReadonlySet<string>,
   request: PoolAllocationRequest,
 ): PoolAllocationResponse | undefined {

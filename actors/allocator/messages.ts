@@ -1,4 +1,8 @@
-import type { ConfigurationCondition, PoolStatus, KubernetesServiceEvent } from "../../config/cluster-api.ts"
+import type {
+  ConfigurationCondition,
+  IpAddressPoolStatusCounters,
+  KubernetesServiceEvent,
+} from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -19,7 +23,7 @@ import type {
   PoolAddressCounts,
   AddressSharingConstraints,
 } from "../../decisions/allocation/pool-allocator.ts"
-import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
 import type { ConfigMapData } from "../../config/config-map-store.ts"
 import type { Context } from "../../supervision/actor.ts"
 
@@ -65,7 +69,7 @@ export interface ServiceReconcileRequest {
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolActorDirectory
-  readonly hints: AllocationHints
+  readonly hints: ExtraAllocationInputs
   /** True for the Service's first reconcile, when no pool has allocated an address to it yet. */
   readonly isFirst: boolean
   readonly replyTo: ActorRef<ServiceReconcileResult>
@@ -92,7 +96,7 @@ export interface ServiceReconcileResult {
 }
 
 /** The messages of the actor that writes statuses and Events to the API server. */
-export type StatusWriterMessage =
+export type ServiceStatusWriterMessage =
   /** Sets the desired status of a Service, replacing any earlier one. */
   | { readonly kind: "desire"; readonly service: ServiceFacts; readonly desired: DesiredServiceStatus }
   /** Forgets a Service's pending status write, because the watch already shows that status or a newer one. */
@@ -103,12 +107,12 @@ export type StatusWriterMessage =
       readonly replyTo: ActorRef<PendingStatusWrite | undefined>
     }
   | { readonly kind: "event"; readonly event: KubernetesServiceEvent }
-  | { readonly kind: "pool-status"; readonly status: PoolStatus }
+  | { readonly kind: "pool-status"; readonly status: IpAddressPoolStatusCounters }
   | { readonly kind: "configuration-report"; readonly condition: ConfigurationCondition }
-  | { readonly kind: "metrics"; readonly replyTo: ActorRef<StatusWriterMetrics> }
+  | { readonly kind: "metrics"; readonly replyTo: ActorRef<ServiceStatusWriterMetrics> }
 
 /** The values of the status writer's metrics. */
-export interface StatusWriterMetrics {
+export interface ServiceStatusWriterMetrics {
   /** The work queue metrics of Service status writes. A conflict counts as an error. */
   readonly writing: WorkQueueCounts
   readonly workers: number

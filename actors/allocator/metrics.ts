@@ -1,4 +1,4 @@
-import type { PoolStatus } from "../../config/cluster-api.ts"
+import type { IpAddressPoolStatusCounters } from "../../config/cluster-api.ts"
 import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorMetrics } from "./messages.ts"
 import type { PoolAddressCounts } from "../../decisions/allocation/pool-allocator.ts"
@@ -9,7 +9,10 @@ const emptyCounters: PoolAddressCounts = { assigned: { ipv4: 0n, ipv6: 0n }, ava
 export const countAddressesInUse = ({ assigned }: PoolAddressCounts): bigint => assigned.ipv4 + assigned.ipv6
 
 /** Converts a pool's counters to the status of its IPAddressPool. */
-export const toPoolStatus = (name: string, { assigned, available }: PoolAddressCounts): PoolStatus => ({
+export const toPoolStatus = (
+  name: string,
+  { assigned, available }: PoolAddressCounts,
+): IpAddressPoolStatusCounters => ({
   name,
   assignedIPv4: assigned.ipv4,
   assignedIPv6: assigned.ipv6,

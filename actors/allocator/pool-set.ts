@@ -7,7 +7,7 @@ import type { AllocatorState } from "./allocator-state.ts"
 import type { AllocatorContext } from "./messages.ts"
 import { poolActor } from "./pool.ts"
 import { startAllocatorResync } from "./reconcile.ts"
-import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
+import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
 import { isProbeBeforeAssignEnabled } from "../../config/pools.ts"
 
 /**
@@ -22,7 +22,7 @@ export function applyPoolConfiguration(
   facts: ConfigurationFacts,
   context: AllocatorContext,
 ): void {
-  state.reservations.setKnownUses("configuration", findAddressesInConfiguration(facts))
+  state.reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(facts))
   if (facts.pools.some(isProbeBeforeAssignEnabled)) state.probes?.configure(facts)
   // Errors in advertisements and peers affect only the speakers. They must not block allocation.
   const compiled = compileConfiguration(selectResourcesForAllocation(facts), { namespace: state.config.namespace })
@@ -99,11 +99,11 @@ function updatePoolActors(
   }
   const refs = new Map([...state.pools].map(([name, { ref }]) => [name, ref]))
   state.directory = { definitions: wanted, refs, exhausted: new Set() }
-  state.arePoolsUp = areAllPoolsUp(state)
+  state.arePoolsUp = haveAllPoolActorsStarted(state)
   return changed
 }
 
-export const areAllPoolsUp = ({ pools }: AllocatorState): boolean =>
+export const haveAllPoolActorsStarted = ({ pools }: AllocatorState): boolean =>
   pools.values().every(({ incarnation }) => incarnation !== undefined)
 
 const poolMailbox = { capacity: 100_000, overflow: "drop-newest" } as const

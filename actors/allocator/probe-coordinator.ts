@@ -9,7 +9,7 @@ import { compileConfiguration, selectResourcesForAllocation } from "../../config
 import type { ConfigMapData, ConfigMapStore } from "../../config/config-map-store.ts"
 import type { ConfigurationFacts, NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { AddressConflictProbeResult } from "../../decisions/allocation/address-candidate.ts"
-import { findPool } from "../../decisions/allocation/pool-index.ts"
+import { findPoolContainingAddresses } from "../../decisions/allocation/pool-index.ts"
 import type { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import type { AllocatorContext } from "./messages.ts"
@@ -201,7 +201,7 @@ export class ConflictProbeCoordinator {
       ...selectResourcesForAllocation(facts),
       l2Advertisements: facts.l2Advertisements,
     })
-    const pool = compiled.ok ? findPool(compiled.value.pools, [address]) : undefined
+    const pool = compiled.ok ? findPoolContainingAddresses(compiled.value.pools, [address]) : undefined
     const covered = facts.nodes.filter(({ name }) => pool?.l2Advertisements.some(({ nodes }) => nodes.has(name)))
     const getLastFailureMs = ({ name }: NodeFacts) => this.#inconclusiveAtMs.get(name) ?? -1
     return (covered.length > 0 ? covered : facts.nodes)

@@ -2,11 +2,11 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { ReconcileOutcomeLabel } from "../../common/work-meter.ts"
 import {
   type AllocatorState,
-  enqueueService,
-  sortServicesForAddressAdoption,
+  enqueueServiceForAllocation,
+  sortServicesForAddressRestore,
   type ServiceActorEntry,
 } from "./allocator-state.ts"
-import { invalidateExhaustedPools, cacheExhaustedPools } from "./exhausted.ts"
+import { invalidateExhaustedPoolCache, cacheExhaustedPools } from "./exhausted.ts"
 import type {
   AllocatorInternalMessage,
   ServiceReconcileRequest,
@@ -14,7 +14,7 @@ import type {
   AllocatorContext,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
-import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
 import { findAddressAwaitingProbe } from "../../decisions/allocation/reasons.ts"
 import { parseIp } from "../../protocols/ip.ts"
 
@@ -35,13 +35,13 @@ export function startAllocatorResync(state: AllocatorState, changedPools: Readon
     if (changedPools === "everything" || state.adopting.has(key) || state.running?.key === key) return true
     return state.crashed.has(key) || state.stalled.has(key) || !isSettled(last, changedPools)
   })
-  const keys = sortServicesForAddressAdoption(affected)
-  invalidateExhaustedPools(state)
+  const keys = sortServicesForAddressRestore(affected)
+  invalidateExhaustedPoolCache(state)
   state.phase = "adopting"
   state.adopting = new Set(keys)
   const queued = [...state.converging]
   state.converging.clear()
-  for (const key of [...keys, ...queued]) enqueueService(state, key)
+  for (const key of [...keys, ...queued]) enqueueServiceForAllocation(state, key)
   state.crashed.clear()
   state.stalled.clear()
 }
@@ -72,7 +72,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     state.reservations.markAllChanged()
     // Requeue the Services to sort them again. The order depends on the addresses retained for them, which may have been loaded
     // only now.
-    for (const key of Array.from(state.converging)) enqueueService(state, key)
+    for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
   for (const key of state.converging)
@@ -113,7 +113,11 @@ export function exemptFromConflictProbe({ probes, directory }: AllocatorState, {
  * Prepares the address allocation for a Service. Sends changed address reservations to the pools, and returns what the
  * allocation needs to know about retained addresses and conflict probes.
  */
-function prepareDecision(state: AllocatorState, entry: ServiceActorEntry, context: AllocatorContext): AllocationHints {
+function prepareDecision(
+  state: AllocatorState,
+  entry: ServiceActorEntry,
+  context: AllocatorContext,
+): ExtraAllocationInputs {
   const { reservations, probes } = state
   const { facts } = entry
   state.deciding.begin(facts.key)
@@ -167,18 +171,18 @@ export function onServiceReconciled(
   if (entry === undefined) return
   if (outcome === undefined) {
     // The Service's actor crashed or timed out. It may have obtained or released an address before that.
-    invalidateExhaustedPools(state)
+    invalidateExhaustedPoolCache(state)
     if (entry.last !== undefined) entry.last = { ...entry.last, isCertain: false }
     if (!hasTimedOut) state.crashed.set(key, mode)
     else if (mode === "adopt") state.adopting.add(key)
-    else enqueueService(state, key)
+    else enqueueServiceForAllocation(state, key)
     return
   }
   if (outcome.verdict !== undefined) recordVerdict(state, entry, outcome.verdict, context)
   entry.last = { ...outcome, verdict: withoutSkippedPools(outcome.verdict) ?? entry.last?.verdict }
   if (entry.last.verdict?.decision.isWaitingForRelease) {
     state.waitingForRelease.add(key)
-    if (mayHaveChanged) enqueueService(state, key)
+    if (mayHaveChanged) enqueueServiceForAllocation(state, key)
   } else state.waitingForRelease.delete(key)
   // Retry only full reconciles. If registering existing addresses failed, the Service is requeued when the pool actor restarts.
   if (mode === "converge" && outcome.kind === "retry") {
@@ -212,16 +216,16 @@ function withoutSkippedPools(verdict: AllocationVerdict | undefined): Allocation
 
 /** Requeues the Services that are waiting for a free address. `pool` is the pool in which an address was released, if known. */
 export function onAddressReleased(state: AllocatorState, pool?: string): void {
-  invalidateExhaustedPools(state, pool)
-  for (const key of [...state.waitingForRelease].sort()) enqueueService(state, key)
+  invalidateExhaustedPoolCache(state, pool)
+  for (const key of [...state.waitingForRelease].sort()) enqueueServiceForAllocation(state, key)
 }
 
 /** Queues a Service again if its actor crashed during a reconcile and has now restarted. */
-export function onServiceActorStarted(state: AllocatorState, key: ServiceKey): void {
+export function requeueServiceAfterActorCrash(state: AllocatorState, key: ServiceKey): void {
   const mode = state.crashed.get(key)
   state.crashed.delete(key)
   if (mode === "adopt") state.adopting.add(key)
-  if (mode === "converge") enqueueService(state, key)
+  if (mode === "converge") enqueueServiceForAllocation(state, key)
 }
 
 /** Maps a reconcile result to the `result` label of controller-runtime's metrics. */

@@ -1,27 +1,27 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { quoteText } from "../../common/plain-text.ts"
+import { quoteUntrustedText } from "../../common/plain-text.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { AllocationInputs, PoolRequestRecord, HistoryCommand } from "../history/messages.ts"
+import type { AllocationInputs, RecordedPoolRequestAndResponse, HistoryCommand } from "../history/messages.ts"
 import {
   type AllocationRequest,
   type PoolAllocationResponse,
-  applyPoolGrant,
+  mergeAddressesAssignedByPool,
   type MultiPoolAddressAssignment,
 } from "../../decisions/allocation/allocation-table.ts"
-import { reconcileAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
-import { findCachedPoolRefusal } from "./exhausted.ts"
+import { reconcileAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
+import { findCachedPoolExhaustedResponse } from "./exhausted.ts"
 import { getIpFamilyOrDualStack } from "../../decisions/allocation/families.ts"
 import { buildAllocationLogLines } from "./log-lines.ts"
 import {
   type PendingStatusWrite,
   getIngressIps,
-  isWritePending,
+  isStatusWritePending,
   isVersionBeforePendingWrite,
-  buildDesiredStatus,
-  applyPendingWrite,
+  buildDesiredServiceStatus,
+  applyPendingStatusWrite,
 } from "../../decisions/allocation/pending-write.ts"
 import type {
   AllocatorInternalMessage,
@@ -30,7 +30,7 @@ import type {
   PoolReply,
   ServiceReconcileRequest,
   ServiceReconcileResult,
-  StatusWriterMessage,
+  ServiceStatusWriterMessage,
 } from "./messages.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { AddressAssignment } from "../../decisions/allocation/pool-allocator.ts"
@@ -45,7 +45,7 @@ const requestTimeoutMs = 10_000
 export interface ServiceAllocationConfig {
   readonly key: ServiceKey
   readonly allocator: ActorRef<AllocatorInternalMessage>
-  readonly writer: ActorRef<StatusWriterMessage>
+  readonly writer: ActorRef<ServiceStatusWriterMessage>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
 }
@@ -77,7 +77,7 @@ export const serviceAllocationActor: Actor<ServiceAllocationConfig, ServiceState
     const observed = {
       facts: request.service,
       pendingWrite,
-      effective: pendingWrite ? applyPendingWrite(request.service, pendingWrite) : request.service,
+      effective: pendingWrite ? applyPendingStatusWrite(request.service, pendingWrite) : request.service,
     }
     const run = request.mode === "adopt" ? adopt : decideAndApply
     const [next, result] = await run(state, observed, request, context)
@@ -93,7 +93,7 @@ async function fetchPendingWrite(
   context: Self,
 ): Promise<PendingStatusWrite | undefined> {
   const { key, writer } = state
-  const reply = await context.ask<StatusWriterMessage, PendingStatusWrite | undefined>(
+  const reply = await context.ask<ServiceStatusWriterMessage, PendingStatusWrite | undefined>(
     writer,
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
@@ -102,7 +102,7 @@ async function fetchPendingWrite(
   // restart.
   if (!reply.ok) throw new Error("the status writer did not reply")
   const pendingWrite = reply.value
-  if (pendingWrite === undefined || isWritePending(pendingWrite, facts)) return pendingWrite
+  if (pendingWrite === undefined || isStatusWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })
   return undefined
 }
@@ -180,7 +180,7 @@ async function decideAndApply(
   context: Self,
 ): Promise<Reconciled> {
   const steps = reconcileAllocation(observed.effective, pools.definitions, hints)
-  const exchanges: PoolRequestRecord[] = []
+  const exchanges: RecordedPoolRequestAndResponse[] = []
   let current = state
   let step = steps.next()
   while (step.done !== true) {
@@ -211,7 +211,7 @@ const findCachedResponse = (
   { exhausted }: PoolActorDirectory,
 ) =>
   request.kind !== "release" && isCertain && !assignment?.byPool.has(request.pool)
-    ? findCachedPoolRefusal(exhausted, request)
+    ? findCachedPoolExhaustedResponse(exhausted, request)
     : undefined
 
 /**
@@ -219,7 +219,7 @@ const findCachedResponse = (
  * that one was released.
  */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
-  !before.isCertain || releasesAddress(before.assignment, current.assignment)
+  !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
 /** Sends a request to a pool. Returns undefined if the pool is unavailable. */
 async function sendRequest(
@@ -238,7 +238,7 @@ async function sendRequest(
   if (!reply.ok || reply.value.kind === "not-serving") return undefined
   const { response } = reply.value
   if (!response.ok || request.dryRun) return { state, response }
-  const assignment = applyPoolGrant(state.assignment, request, response.value)
+  const assignment = mergeAddressesAssignedByPool(state.assignment, request, response.value)
   return { state: replaceAssignment(state, assignment, pools, context), response }
 }
 
@@ -298,7 +298,12 @@ function applyVerdict(
       context.send(history, omitUndefined<HistoryCommand>({ kind: "addresses-decided", ...decided }))
     }
   }
-  const desired = buildDesiredStatus(facts, effective, decision, isVersionBeforePendingWrite(pendingWrite, facts))
+  const desired = buildDesiredServiceStatus(
+    facts,
+    effective,
+    decision,
+    isVersionBeforePendingWrite(pendingWrite, facts),
+  )
   if (desired !== undefined) context.send(writer, { kind: "desire", service: facts, desired })
   else if (pendingWrite !== undefined) context.send(writer, { kind: "settled", key })
   return desired !== undefined
@@ -308,7 +313,7 @@ const buildOverwrittenEvent = (manager: string) =>
   ({
     type: "Warning",
     reason: "StatusOverwritten",
-    message: `Another program (field manager ${quoteText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
+    message: `Another program (field manager ${quoteUntrustedText(manager)}) overwrote status.loadBalancer. Disable it, or give each load balancer its own spec.loadBalancerClass.`,
   }) as const
 
 function getPoolRef({ refs }: PoolActorDirectory, name: string) {

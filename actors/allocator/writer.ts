@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import {
   getIngressIps,
   type PendingStatusWrite,
   type DesiredServiceStatus,
 } from "../../decisions/allocation/pending-write.ts"
-import type { StatusWriterMessage } from "./messages.ts"
+import type { ServiceStatusWriterMessage } from "./messages.ts"
 
 /** Maximum number of concurrent status writes. */
 const maxInFlight = 16
@@ -16,12 +16,12 @@ const backoffMs = { min: 200, max: 30_000 }
 /** The maximum number of earlier values of `status.loadBalancer.ingress` that are remembered per Service. */
 const maxBaseIngresses = 4
 
-export interface StatusWriterConfig {
+export interface ServiceStatusWriterConfig {
   readonly api: ClusterApi
 }
 
 type Message =
-  | StatusWriterMessage
+  | ServiceStatusWriterMessage
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: ServiceStatusWriteResult }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
@@ -47,21 +47,21 @@ interface WriterState {
   /** The Services whose status is ready to be written, in order. */
   readonly ready: Set<ServiceKey>
   readonly inFlight: Map<ServiceKey, Promise<void>>
-  readonly writing: WorkQueueMeter
+  readonly writing: WorkQueueMetricsRecorder
 }
 
 /**
  * Writes Service statuses asynchronously. Each Service has at most one write in flight, and the latest decision wins.
  * Remembers writes until the watch shows them, so that a restarted Service actor can take them into account.
  */
-export const statusWriterActor: Actor<StatusWriterConfig, WriterState, Message> = {
+export const serviceStatusWriterActor: Actor<ServiceStatusWriterConfig, WriterState, Message> = {
   kind: "writer",
   start: ({ api }, { environment }) => ({
     api,
     entries: new Map(),
     ready: new Set(),
     inFlight: new Map(),
-    writing: createWorkQueueMeter(() => environment.clock.monotonicMs()),
+    writing: createWorkQueueMetricsRecorder(() => environment.clock.monotonicMs()),
   }),
   receive(state, message, context) {
     const { entries } = state

@@ -1,38 +1,38 @@
 import { isDeepStrictEqual } from "node:util"
 import type { EndpointFacts, ServiceKey, SpeakerPodFacts } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { stateVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { desiredStateVersionIntervalMs } from "../../supervision/desired-state.ts"
 import { setOrDelete } from "../../common/collections.ts"
 import { hasLocalTrafficPolicy } from "../../decisions/announcement/endpoints.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { KubernetesWatchMessage } from "../api.ts"
-import type { Layer2Event, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent, Layer2Report } from "../layer2/messages.ts"
 import { collectServiceDiagnosisDetails } from "./service-details.ts"
-import { logConfigurationVerdict, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
+import { logConfigurationActivation, applyConfigurationResources, withConfigurationResources } from "./configuration.ts"
 import { computeDrainStatus } from "./drain-status.ts"
-import { listServicesToDecideForDrain, markServiceDecidedForDrain, recordAddressHandOverEnd } from "./drain.ts"
+import { listServicesToReevaluateForDrain, markServiceReevaluatedForDrain, recordAddressHandOverEnd } from "./drain.ts"
 import {
   queueAllAnnouncementDecisions,
-  onAnnouncementDecided,
+  storeAnnouncementDecision,
   queueAnnouncementDecision,
-  evaluateQueuedServices,
+  evaluateQueuedAnnouncements,
   refreshClusterView,
   onServiceChanged,
   onAnnouncedServiceActorStarted,
 } from "./evaluate.ts"
-import { collectAnnouncements, storeEndpoints, withNodeFacts, pruneDeletedObjects } from "./facts.ts"
+import { collectAnnouncements, storeEndpoints, withNodeFacts, pruneDeletedNodesAndEndpoints } from "./facts.ts"
 import { describeGossipJoinBlocker } from "./joining.ts"
 import { recordAddressOwnershipChange, withLayer2Report } from "./layer2-table.ts"
 import {
   receiveGossipMembers,
   type GossipMembership,
-  acceptGossipMembers,
+  useGossipMembersForElections,
   planGossipSyncOnAddressConflict,
   withGossipMembership,
 } from "./members.ts"
 import { type AnnouncerState, createAnnouncerState } from "./state.ts"
 import { collectSpeakerMetrics, buildSpeakerStatus } from "./status.ts"
-import { addressTakeoverClaimDelayMs } from "./sticky-claims.ts"
+import { stickyClaimAfterTakeoverDelayMs } from "./sticky-claims.ts"
 import {
   updateStickyElectionClaims,
   publishAnnouncements,
@@ -41,13 +41,13 @@ import {
   publishGossipMetadata,
   subscribeToLayer2,
   publishLayer2NetworkState,
-  publishServicesToReportsActor,
-  resendDesiredState,
-  getAnnouncerPublishInputs,
+  publishServicesToStatusReporter,
+  resendAnnouncerDesiredState,
+  getLayer2TableAndRouteInputs,
   resendLayer2Table,
   publishToSplitBrainWitness,
   onSpeakerThreadStarted,
-  announcerStateTopics,
+  announcerPublishedDataSetNames,
 } from "./publish.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
 import { withSplitBrainYields, logSplitBrainYields } from "./witness.ts"
@@ -81,7 +81,7 @@ export const announcerActor: Actor<AnnouncerConfig, AnnouncerState, AnnouncerMes
     }
     subscribeToLayer2(config, context)
     if (config.witness !== undefined) context.send(config.witness.ref, { kind: "subscribe", subscriber: context.self })
-    context.timers.every("check-versions", stateVersionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", desiredStateVersionIntervalMs, { kind: "check-versions" })
     return createAnnouncerState(config, context)
   },
   receive(state, message, context) {
@@ -98,7 +98,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
   if (hasChanged) {
     refreshClusterView(state, context)
     joinWhenReady(state, context)
-    if (!isSame(getAnnouncerPublishInputs(before), getAnnouncerPublishInputs(state))) {
+    if (!isSame(getLayer2TableAndRouteInputs(before), getLayer2TableAndRouteInputs(state))) {
       state.pending.isDirty = true
       // If the cluster state changed, the Services are re-evaluated first, and that step schedules the publishing.
       if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
@@ -180,7 +180,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return onMembership(state, receiveGossipMembers(membership, message.members, speakerAddresses), context)
     }
     case "settle":
-      return onMembership(state, acceptGossipMembers(state.members.membership), context)
+      return onMembership(state, useGossipMembersForElections(state.members.membership), context)
     case "joining-due":
       return logJoinBlocker(state, message.lastLogged, context)
     case "layer2-report":
@@ -194,21 +194,22 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return yieldToWitness(state, context)
     case "reports-due":
       state.pending.reportDeadlineMs = undefined
-      return publishServicesToReportsActor(state, context)
+      return publishServicesToStatusReporter(state, context)
     case "claims-due":
       return updateStickyElectionClaims(state, context)
     case "thread-started":
       return onSpeakerThreadStarted(state, message.thread, context)
     case "peers-started":
-      return resendDesiredState(state, "routes", "fullUpdate", context)
+      return resendAnnouncerDesiredState(state, "routes", "fullUpdate", context)
     case "resync":
-      return resendDesiredState(state, message.topic, "fullUpdate", context)
+      return resendAnnouncerDesiredState(state, message.topic, "fullUpdate", context)
     case "check-versions":
-      for (const topic of announcerStateTopics) resendDesiredState(state, topic, "versionCheck", context)
+      for (const topic of announcerPublishedDataSetNames)
+        resendAnnouncerDesiredState(state, topic, "versionCheck", context)
       return
     case "reports-started":
       if (state.networkState !== undefined) context.send(config.reports, state.networkState)
-      return resendDesiredState(state, "services", "fullUpdate", context)
+      return resendAnnouncerDesiredState(state, "services", "fullUpdate", context)
     case "last-valid": {
       const { configuration } = state
       if (configuration.snapshot === undefined) state.configuration = { ...configuration, snapshot: message.snapshot }
@@ -224,11 +225,11 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
     case "evaluate-due":
       // If Services are being re-evaluated, their results trigger the publishing of addresses and routes. Otherwise schedule it
       // now.
-      if (!evaluateQueuedServices(state, context)) scheduleAnnouncementPublishing(state, context)
+      if (!evaluateQueuedAnnouncements(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
-      onAnnouncementDecided(state, message, context)
-      markServiceDecidedForDrain(drain, message)
+      storeAnnouncementDecision(state, message, context)
+      markServiceReevaluatedForDrain(drain, message)
       return scheduleAnnouncementPublishing(state, context)
     case "flush":
       publishAnnouncements(state, context)
@@ -243,7 +244,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       state.drain = {
         ...drain,
         isDrained: message.isDrained,
-        waitingFor: listServicesToDecideForDrain(facts.records, canDecide(state)),
+        waitingFor: listServicesToReevaluateForDrain(facts.records, canDecide(state)),
       }
       return
     case "drain-status": {
@@ -254,7 +255,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       const { replyTo } = message
       const waitingFor = drain.isLeaving
         ? drain.waitingFor
-        : listServicesToDecideForDrain(facts.records, canDecide(state))
+        : listServicesToReevaluateForDrain(facts.records, canDecide(state))
       state.drain = { ...drain, isLeaving: true, replyTo, waitingFor: waitingFor ?? new Set() }
       return
     }
@@ -277,7 +278,7 @@ function onSynced(
 ): void {
   for (const key of state.facts.records.keys())
     if (!listed.services.has(key)) onServiceChanged(state, key, undefined, context)
-  state.facts = pruneDeletedObjects(state.facts, listed)
+  state.facts = pruneDeletedNodesAndEndpoints(state.facts, listed)
   // If speaker Pods are not watched, their addresses never arrive, so continue with an empty list.
   if (state.members.speakerAddresses === undefined) onSpeakerPods(state, [], context)
   configure(state, context)
@@ -291,7 +292,7 @@ function configure(state: AnnouncerState, context: Context<AnnouncerMessage>): v
   const announcements = collectAnnouncements(facts.records)
   const { next, verdict } = applyConfigurationResources(configuration, configuration.facts, config, announcements)
   state.configuration = next
-  logConfigurationVerdict(verdict, configuration, context.log)
+  logConfigurationActivation(verdict, configuration, context.log)
   if (verdict.kind === "accepted") context.send(config.stateHolder, verdict)
   const { reported: condition } = next
   if (condition === undefined) return
@@ -387,7 +388,7 @@ function onLayer2Report(state: AnnouncerState, report: Layer2Report, context: Co
   publishToSplitBrainWitness(state, context)
 }
 
-function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Context<AnnouncerMessage>): void {
+function onLayer2Event(state: AnnouncerState, message: Layer2OwnershipEvent, context: Context<AnnouncerMessage>): void {
   const { config, drain, layer2, members } = state
   const nowMs = context.environment.clock.monotonicMs()
   context.send(config.reports, message)
@@ -396,7 +397,7 @@ function onLayer2Event(state: AnnouncerState, message: Layer2Event, context: Con
   recordAddressOwnershipChange(layer2, message, nowMs)
   const { kind } = message.event
   if (kind === "taken-over" || kind === "yielded") {
-    context.timers.set("claims", addressTakeoverClaimDelayMs, { kind: "claims-due" })
+    context.timers.set("claims", stickyClaimAfterTakeoverDelayMs, { kind: "claims-due" })
   }
   if (config.gossip === undefined) return
   const { next, syncWith } = planGossipSyncOnAddressConflict(members, message, nowMs)

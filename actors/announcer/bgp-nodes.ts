@@ -1,5 +1,5 @@
 import type { EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { BGPAdvertisement } from "../../config/snapshot.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import {
@@ -28,7 +28,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
     snapshot.peers.some(
       (peer) =>
         (advertisement.peers.length === 0 || advertisement.peers.includes(peer.name)) &&
-        isEmptyOrMatchesAny(peer.nodeSelectors, labels),
+        matchesAnySelectorOrIsEmpty(peer.nodeSelectors, labels),
     )
   /** Caches the nodes that advertise a Service by BGP. Services with the same pool and BGPAdvertisements share an entry. */
   const cache = new Map<string, ReadonlySet<string>>()
@@ -36,7 +36,7 @@ export function createBgpNodeCounter({ snapshot, ...view }: ClusterView): BgpNod
     const advertisements = poolName
       .split(",")
       .flatMap((name) => snapshot.pools.get(name)?.bgpAdvertisements ?? [])
-      .filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
+      .filter(({ serviceSelectors }) => matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels))
     const key = [poolName, ...advertisements.map(({ name }) => name)].join(" ")
     const announcing =
       cache.get(key) ??

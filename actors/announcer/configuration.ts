@@ -5,13 +5,13 @@ import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import type { ConfigurationFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { ServiceAnnouncements } from "./facts.ts"
 import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 
 /** The newest custom resources, and the active configuration. */
-export interface SpeakerConfiguration {
+export interface SpeakerConfigurationState {
   /** The newest configuration resources from the API server, valid or not. */
   readonly facts: ConfigurationFacts | undefined
   /** The names of all BGPPeers in the newest resources, valid or not. */
@@ -28,10 +28,10 @@ export interface SpeakerConfiguration {
   /** Counts configurations that were rejected because a Service would lose its pool. */
   readonly updateErrors: number
   /** The work queue metrics of configuration changes. */
-  readonly meter: WorkQueueMeter
+  readonly meter: WorkQueueMetricsRecorder
 }
 
-export const createSpeakerConfiguration = (getNowMs: () => number): SpeakerConfiguration => ({
+export const createSpeakerConfigurationState = (getNowMs: () => number): SpeakerConfigurationState => ({
   facts: undefined,
   peerNames: new Set(),
   snapshot: undefined,
@@ -40,11 +40,11 @@ export const createSpeakerConfiguration = (getNowMs: () => number): SpeakerConfi
   refusedFor: undefined,
   reported: undefined,
   updateErrors: 0,
-  meter: createWorkQueueMeter(getNowMs),
+  meter: createWorkQueueMetricsRecorder(getNowMs),
 })
 
 /** Whether the newest custom resources become active on this node. */
-export type ConfigurationVerdict =
+export type ConfigurationActivationResult =
   /** The configuration is accepted. `notes` describes settings that have no effect. */
   | { readonly kind: "accepted"; readonly snapshot: ConfigurationSnapshot; readonly notes: readonly string[] }
   | { readonly kind: "unchanged"; readonly notes: readonly string[] }
@@ -61,7 +61,7 @@ function decideConfiguration(
   { nodeName, mode = "native" }: { readonly nodeName: string; readonly mode?: BgpMode },
   active: ConfigurationSnapshot | undefined,
   announcements: ServiceAnnouncements,
-): ConfigurationVerdict {
+): ConfigurationActivationResult {
   const compiled = compileConfiguration(facts, { nodeName, mode })
   if (!compiled.ok) return { kind: "invalid", errors: compiled.error }
   const snapshot = compiled.value
@@ -77,7 +77,7 @@ function decideConfiguration(
  * Returns the condition for the ConfigurationState resource. A configuration that would leave an announced Service without a
  * pool is reported as an error.
  */
-function toConfigurationCondition(verdict: ConfigurationVerdict): ConfigurationCondition {
+function toConfigurationCondition(verdict: ConfigurationActivationResult): ConfigurationCondition {
   if ("notes" in verdict) return { status: "True", reason: "Reconciled", message: verdict.notes.join("\n") }
   const texts = verdict.kind === "invalid" ? verdict.errors.map(({ text }) => text) : listErrorTexts(verdict)
   return { status: "False", reason: "ConfigurationError", message: `configuration error: ${texts.join("\n")}` }
@@ -91,9 +91,9 @@ const formatConfigurationError = ({ object, field, text }: ValidationError): str
 
 /** Stores the newest configuration resources without activating them. */
 export function withConfigurationResources(
-  configuration: SpeakerConfiguration,
+  configuration: SpeakerConfigurationState,
   facts: ConfigurationFacts,
-): SpeakerConfiguration {
+): SpeakerConfigurationState {
   const names = new Set(facts.peers.map(({ name }) => name))
   const isSame = names.symmetricDifference(configuration.peerNames).size === 0
   return { ...configuration, facts, peerNames: isSame ? configuration.peerNames : names }
@@ -104,18 +104,18 @@ export function withConfigurationResources(
  * the new state and the verdict.
  */
 export function applyConfigurationResources(
-  configuration: SpeakerConfiguration,
+  configuration: SpeakerConfigurationState,
   facts: ConfigurationFacts,
   options: { readonly nodeName: string; readonly mode?: BgpMode },
   announcements: ServiceAnnouncements,
-): { readonly next: SpeakerConfiguration; readonly verdict: ConfigurationVerdict } {
+): { readonly next: SpeakerConfigurationState; readonly verdict: ConfigurationActivationResult } {
   const { snapshot, reported, refusedFor, meter } = configuration
   meter.begin("configuration")
   const verdict = decideConfiguration(facts, options, snapshot, announcements)
   meter.end("configuration", verdict.kind === "refused" ? "error" : "success")
   const refused = verdict.kind === "refused" ? verdict.service : undefined
   const condition = toConfigurationCondition(verdict)
-  const next: SpeakerConfiguration = {
+  const next: SpeakerConfigurationState = {
     ...configuration,
     snapshot: verdict.kind === "accepted" ? verdict.snapshot : snapshot,
     isStale: verdict.kind === "invalid" || verdict.kind === "refused",
@@ -127,15 +127,15 @@ export function applyConfigurationResources(
   return { next, verdict }
 }
 
-function listErrorTexts(verdict: ConfigurationVerdict): readonly string[] {
+function listErrorTexts(verdict: ConfigurationActivationResult): readonly string[] {
   if (verdict.kind === "invalid") return verdict.errors.map(formatConfigurationError)
   return verdict.kind === "refused" ? [`${verdict.service}: ${refusalMessage}`] : []
 }
 
 /** Logs whether a configuration was accepted. Repeated refusals because of the same Service are logged only once. */
-export function logConfigurationVerdict(
-  verdict: ConfigurationVerdict,
-  { refusedFor }: SpeakerConfiguration,
+export function logConfigurationActivation(
+  verdict: ConfigurationActivationResult,
+  { refusedFor }: SpeakerConfigurationState,
   log: Log,
 ): void {
   switch (verdict.kind) {

@@ -19,7 +19,7 @@ export interface DrainStatus {
   readonly command: boolean
   /** The reason why this node may not announce. Absent if it is eligible. */
   readonly ineligibleReason?: NodeIneligibleReason
-  readonly services: readonly DrainedService[]
+  readonly services: readonly ServiceDrainProgress[]
   /** The number of prefixes that are still advertised, by peer. */
   readonly routes: Readonly<Record<string, number>>
   /** True if this node no longer announces anything. */
@@ -27,7 +27,7 @@ export interface DrainStatus {
 }
 
 /** The drain progress of one Service for one protocol (layer 2 or BGP). */
-export interface DrainedService {
+export interface ServiceDrainProgress {
   readonly service: ServiceKey
   readonly protocol: "layer2" | "bgp"
   readonly ips: readonly string[]

@@ -6,9 +6,12 @@ import type { BgpPeeringStatus } from "../peers/messages.ts"
 import { decideBgpAnnouncement } from "../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isExcludedOnlyByDrain, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
-import { isReasonIgnoredByMetallb, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  isIneligibilityIgnoredByMetallb,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import { decideServiceAnnouncement, type AnnouncementDecision } from "../../decisions/announcement/service.ts"
-import type { DrainedService, DrainStatus } from "./drain-messages.ts"
+import type { ServiceDrainProgress, DrainStatus } from "./drain-messages.ts"
 import { findDrainedNodes, isHandingOverAddress } from "./drain.ts"
 import type { AnnouncerFacts, AnnouncerServiceRecord } from "./facts.ts"
 import type { AnnouncerState } from "./state.ts"
@@ -47,7 +50,7 @@ function listDrainedServices(
   view: ClusterView,
   drainedView: ClusterView,
   nowMs: number,
-): DrainedService[] {
+): ServiceDrainProgress[] {
   const { decided, service, shared } = record
   if (decided === undefined || service === undefined) return []
   const { facts, drain, layer2 } = state
@@ -79,7 +82,7 @@ function buildLayer2Status(
   view: ClusterView,
   wasOwn: (ip: Ip) => boolean,
   isHandedOver: (ip: string) => boolean,
-): DrainedService | undefined {
+): ServiceDrainProgress | undefined {
   const { nodeName } = view
   const ips = now.layer2Ips ?? now.ips
   const isAnnouncedLocally = announcement?.layer2 !== undefined
@@ -106,10 +109,10 @@ function buildBgpStatus(
   { endpoints }: AnnouncerFacts,
   { service, announcement, now }: CurrentDecision,
   view: ClusterView,
-): DrainedService | undefined {
+): ServiceDrainProgress | undefined {
   const isAnnouncedLocally = announcement?.bgp !== undefined
   const isWithdrawnByDrain = now.bgp.reasons.some(
-    (reason) => reason.rule === "node-ineligible" && isReasonIgnoredByMetallb(reason.reason),
+    (reason) => reason.rule === "node-ineligible" && isIneligibilityIgnoredByMetallb(reason.reason),
   )
   if (!isAnnouncedLocally && !isWithdrawnByDrain) return undefined
   const pool = findServicePool(now.ips, view.snapshot, service.labels)

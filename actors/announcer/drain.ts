@@ -2,7 +2,7 @@ import { minNodeMetaVersionForDrain } from "../../cluster/node-meta.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { Layer2AddressRole, Layer2Event } from "../layer2/messages.ts"
+import type { Layer2AddressRole, Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ShutdownHandOverPlan } from "./drain-messages.ts"
 import type { AnnouncerServiceRecords } from "./facts.ts"
@@ -59,14 +59,16 @@ export const createDrainState = (): DrainState => ({
  * Returns the Services to re-evaluate before this node tells other speakers that it is drained. These are all Services whose
  * actor has started.
  */
-export const listServicesToDecideForDrain = (records: AnnouncerServiceRecords, canDecide: boolean): Set<ServiceKey> =>
-  new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
+export const listServicesToReevaluateForDrain = (
+  records: AnnouncerServiceRecords,
+  canDecide: boolean,
+): Set<ServiceKey> => new Set(canDecide ? [...records].flatMap(([key, { starts }]) => (starts > 0 ? [key] : [])) : [])
 
 /**
  * Records that a Service has been re-evaluated for a drain or shutdown of this node. An evaluation that used an outdated drain
  * state does not count.
  */
-export function markServiceDecidedForDrain(
+export function markServiceReevaluatedForDrain(
   { waitingFor, isLeaving, isDrained }: DrainState,
   { key, input: { view } }: AnnouncementDecisionResult,
 ): void {
@@ -109,7 +111,10 @@ export function recordAddressHandOverStart(
 }
 
 /** Records that a hand-over has completed or timed out. */
-export function recordAddressHandOverEnd({ handingOver, handOvers }: DrainState, { event }: Layer2Event): void {
+export function recordAddressHandOverEnd(
+  { handingOver, handOvers }: DrainState,
+  { event }: Layer2OwnershipEvent,
+): void {
   if (event.kind !== "handed-over") return
   handingOver.delete(event.ip)
   if (event.mac === undefined) handOvers.timeout++

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { minNodeMetaVersionForPolicies, type NodeMeta } from "../../cluster/node-meta.ts"
+import { minMetaVersionForElectionPolicy, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import {
@@ -7,7 +7,7 @@ import {
   listNodesInElection,
   buildElectionContext,
   type SharedAddressElection,
-  computePreferenceScore,
+  computeNodePreferenceScore,
   findElectionExclusion,
   findExclusionByMetallbRules,
 } from "../../decisions/announcement/candidates.ts"
@@ -37,7 +37,7 @@ export const initialSpreadElectionState: SpreadElectionState = { entries: [], sp
  * sets a policy. Policies apply only if all live speakers support them, because speakers would otherwise elect different
  * leaders.
  */
-export function collectElectionFacts(
+export function collectElectionPolicyInputs(
   config: AnnouncerConfig,
   snapshot: ConfigurationSnapshot,
   members: KnownGossipMembers,
@@ -48,7 +48,7 @@ export function collectElectionFacts(
   for (const member of members.byName.values()) {
     const { name, nodeMeta } = member
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
-    if (!isLiveGossipMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minNodeMetaVersionForPolicies))
+    if (!isLiveGossipMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minMetaVersionForElectionPolicy))
       continue
     const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
     return { kind: "off", reason: `${name} ${problem}` }
@@ -112,7 +112,7 @@ function buildSpreadEntry(
   const nodes = listNodesInElection(view, speakers)
   // Node preferences take priority over `spread`: only the nodes with the highest preference score get addresses.
   const selectPreferred = (among: readonly string[]): readonly string[] => {
-    const scores = among.map((node) => computePreferenceScore(node, advertisements))
+    const scores = among.map((node) => computeNodePreferenceScore(node, advertisements))
     const maxScore = Math.max(...scores)
     return among.filter((_, i) => scores[i] === maxScore)
   }

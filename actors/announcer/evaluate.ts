@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from "node:util"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
-import { drainSet } from "../../common/collections.ts"
+import { takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
@@ -17,14 +17,14 @@ import {
 import { compareClusterViews, isAffectedByClusterChange } from "../../decisions/announcement/view-change.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { findDrainedNodes } from "./drain.ts"
-import { collectElectionFacts, updateSpreadElectionState } from "./election-facts.ts"
+import { collectElectionPolicyInputs, updateSpreadElectionState } from "./election-facts.ts"
 import {
   buildAnnouncementDecisionInput,
   isManagedService,
   listAdvertisedPrefixes,
   updateAnnouncerServiceRecord,
 } from "./facts.ts"
-import { collectDownLinks, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
+import { collectDownLinksByNode, decideFastFailoverState, isLiveGossipMember } from "./members.ts"
 import { type AnnouncementDecisionResult, announcedServiceActor } from "./service.ts"
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
@@ -56,8 +56,8 @@ function buildView(state: AnnouncerState): ClusterView | undefined {
     loadBalancerClass: config.loadBalancerClass,
     ignoreExcludeLoadBalancer: config.ignoreExcludeLoadBalancer ?? false,
     hasFailoverRanks: isLivenessOn || undefined,
-    election: collectElectionFacts(config, snapshot, members, spreadPolicy),
-    downLinks: isLivenessOn ? collectDownLinks(members) : undefined,
+    election: collectElectionPolicyInputs(config, snapshot, members, spreadPolicy),
+    downLinks: isLivenessOn ? collectDownLinksByNode(members) : undefined,
     drained,
     withoutDrainSupport: isRelevant ? withoutDrainSupport : undefined,
     leaving: drain.isLeaving || undefined,
@@ -87,7 +87,9 @@ function findNodesWithoutPeer({ configuration, facts }: AnnouncerState): Readonl
   const selectors = configuration.facts?.peers.map(({ spec }) => spec.nodeSelectors ?? []) ?? []
   if (selectors.length === 0 || selectors.some((selector) => selector.length === 0)) return undefined
   const all = selectors.flat()
-  return new Set(facts.nodes.values().flatMap(({ name, labels }) => (isEmptyOrMatchesAny(all, labels) ? [] : [name])))
+  return new Set(
+    facts.nodes.values().flatMap(({ name, labels }) => (matchesAnySelectorOrIsEmpty(all, labels) ? [] : [name])),
+  )
 }
 
 /**
@@ -185,13 +187,13 @@ function scheduleEvaluation({ facts, view, pending }: AnnouncerState, context: C
 }
 
 /** Asks the actor of each queued Service whether this node announces the Service. Returns false if no request was sent. */
-export function evaluateQueuedServices(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
+export function evaluateQueuedAnnouncements(state: AnnouncerState, context: Context<AnnouncerMessage>): boolean {
   const { pending } = state
   pending.isEvaluating = false
   renewSharing(state)
   renewSpread(state)
   let requestCount = 0
-  for (const key of drainSet(pending.due)) if (requestDecision(state, key, context)) requestCount++
+  for (const key of takeAllFromSet(pending.due)) if (requestDecision(state, key, context)) requestCount++
   return requestCount > 0
 }
 
@@ -204,7 +206,7 @@ function renewSharing(state: AnnouncerState): void {
   if (view === undefined) return
   const getAddresses = (key: ServiceKey) => facts.records.get(key)?.ips ?? []
   const getServices = (ip: Ip) => facts.byAddress.get(ip).filter((key) => getAddresses(key).includes(ip))
-  for (const ip of drainSet(pending.sharing)) {
+  for (const ip of takeAllFromSet(pending.sharing)) {
     const group = [...findServicesSharingAddresses([ip], getServices, getAddresses)].flatMap((key) => {
       const record = facts.records.get(key)
       return record?.service === undefined
@@ -300,7 +302,7 @@ export function onAnnouncedServiceActorStarted(
 }
 
 /** Stores a Service's announcement decision, and queues the affected addresses and prefixes for publishing. */
-export function onAnnouncementDecided(
+export function storeAnnouncementDecision(
   { config, facts, pending }: AnnouncerState,
   message: AnnouncementDecisionResult,
   context: Context<AnnouncerMessage>,

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { NamesByKeyIndex, setOrDelete } from "../../common/collections.ts"
+import { ObjectNamesByKeyIndex, setOrDelete } from "../../common/collections.ts"
 import type { SharedAddressElection } from "../../decisions/announcement/candidates.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
@@ -9,20 +9,20 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { hasLoadBalancerClass } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
 import type { AnnouncementDecisionInput, AnnouncementDecisionRequest, AnnouncementOutcome } from "./service.ts"
-import type { StabilizingEndpoints } from "./stabilizing-endpoints.ts"
+import type { EndpointStabilizationState } from "./stabilizing-endpoints.ts"
 
 /** The announcer's cache of Services, endpoints and Nodes. It also records whether and how this node announces each Service. */
 export interface AnnouncerFacts {
   /** Each Service that this speaker may announce, or still announces. Mutated in place, because it may have 10,000 entries. */
   readonly records: AnnouncerServiceRecords
   /** Finds the Services in `records` by IP address. It covers the addresses in a Service's status and in its last evaluation. */
-  readonly byAddress: NamesByKeyIndex<Ip>
+  readonly byAddress: ObjectNamesByKeyIndex<Ip>
   /** An index of `records` by the prefixes that each Service advertises. */
-  readonly byPrefix: NamesByKeyIndex<string>
+  readonly byPrefix: ObjectNamesByKeyIndex<string>
   /** The endpoints that elections use, by Service. Mutated in place. */
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
-  readonly stabilizing: Map<ServiceKey, StabilizingEndpoints>
+  readonly stabilizing: Map<ServiceKey, EndpointStabilizationState>
   /**
    * The Services whose endpoints have arrived since the watch last started. When the watch has synced, the cached endpoints of
    * all other Services are removed.
@@ -56,8 +56,8 @@ export interface AnnouncerServiceRecord {
 
 export const createAnnouncerFacts = (): AnnouncerFacts => ({
   records: new Map(),
-  byAddress: new NamesByKeyIndex(),
-  byPrefix: new NamesByKeyIndex(),
+  byAddress: new ObjectNamesByKeyIndex(),
+  byPrefix: new ObjectNamesByKeyIndex(),
   endpoints: new Map(),
   stabilizing: new Map(),
   listedEndpoints: new Set(),
@@ -91,7 +91,7 @@ export function withNodeFacts(facts: AnnouncerFacts, name: string, node: NodeFac
 }
 
 /** Removes cached Nodes and endpoints that were missing when the watch listed all objects, and marks the cache as synced. */
-export function pruneDeletedObjects(
+export function pruneDeletedNodesAndEndpoints(
   facts: AnnouncerFacts,
   syncedMessage: KubernetesWatchMessage & { kind: "synced" },
 ): AnnouncerFacts {

@@ -1,4 +1,4 @@
-import type { SpeakerConfiguration } from "./configuration.ts"
+import type { SpeakerConfigurationState } from "./configuration.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import type { KnownGossipMembers } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -7,7 +7,7 @@ import type { AnnouncerConfig } from "./wiring.ts"
 interface JoinState {
   readonly config: Pick<AnnouncerConfig, "gossip">
   readonly facts: Pick<AnnouncerFacts, "isSynced" | "connection">
-  readonly configuration: Pick<SpeakerConfiguration, "snapshot">
+  readonly configuration: Pick<SpeakerConfigurationState, "snapshot">
   readonly members: Pick<KnownGossipMembers, "speakerAddresses" | "membership">
 }
 

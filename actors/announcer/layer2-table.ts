@@ -6,7 +6,7 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { DesiredState } from "../../supervision/desired-state.ts"
 import { mergeLayer2Reports } from "../layer2/counts.ts"
-import type { Layer2AddressRole, Layer2Event, Layer2TableSettings, Layer2Report } from "../layer2/messages.ts"
+import type { Layer2AddressRole, Layer2OwnershipEvent, GlobalLayer2Settings, Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import { type KnownGossipMembers, decideFastFailoverState, toLayer2MemberState } from "./members.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
@@ -17,7 +17,7 @@ export interface Layer2TableState {
    * The addresses that the layer 2 thread should answer for. After a restart of the announcer, it holds the restored table
    * until a new one is published.
    */
-  readonly table: DesiredState<Layer2TableSettings, Ip, Layer2AddressRole>
+  readonly table: DesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** True if the layer 2 thread has started and still waits for its first address table. */
   readonly isWaiting: boolean
   readonly report: Layer2Report | undefined
@@ -70,7 +70,7 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
  */
 export function recordAddressOwnershipChange(
   { taken, yielded }: Layer2TableState,
-  { event }: Layer2Event,
+  { event }: Layer2OwnershipEvent,
   nowMs: number,
 ): void {
   if (event.kind !== "taken-over" && event.kind !== "yielded") return
@@ -157,11 +157,11 @@ export function buildLayer2TableEntry(
 }
 
 /** Builds the fail-over and address conflict settings that are sent to the layer 2 thread with its address table. */
-export function buildLayer2TableHeader(
+export function buildLayer2TableSettings(
   config: AnnouncerConfig,
   membersByName: KnownGossipMembers["byName"],
   { snapshot }: ClusterView,
-): Layer2TableSettings {
+): GlobalLayer2Settings {
   const { nodeName: self, livenessConfig, gossip } = config
   if (livenessConfig === undefined) return {}
   if (gossip === undefined) return { livenessConfig: { self, liveness: false, conflictPolicy: "defend", members: [] } }

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { SegmentGossipMember as WireMember } from "../../cluster/liveness/state.ts"
 import type { GossipMember } from "../../cluster/messages.ts"
-import type { DownLinks, NodeMeta } from "../../cluster/node-meta.ts"
+import type { DownInterfaceSummary, NodeMeta } from "../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../config/facts.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { AnnouncerConfig } from "./wiring.ts"
 
 /** The speakers of the cluster: their Pods, their state in gossip, and their node metadata. */
@@ -60,11 +60,11 @@ export function receiveGossipMembers(
 ): GossipMembership {
   if (!membership.isSettled && !listsAllSpeakers(received, membership.speakers, speakerAddresses))
     return { ...membership, received }
-  return acceptGossipMembers({ ...membership, received })
+  return useGossipMembersForElections({ ...membership, received })
 }
 
 /** Makes layer 2 leader elections use the latest gossip member list, even if some speakers are still missing from it. */
-export function acceptGossipMembers({ speakers, received }: GossipMembership): GossipMembership {
+export function useGossipMembersForElections({ speakers, received }: GossipMembership): GossipMembership {
   if (received === undefined) return { speakers, isSettled: false }
   return { speakers: new Set(received.filter(isLiveGossipMember).map(({ name }) => name)), received, isSettled: true }
 }
@@ -99,7 +99,7 @@ const syncIntervalMs = 5_000
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
-  { event }: Layer2Event,
+  { event }: Layer2OwnershipEvent,
   nowMs: number,
 ): { readonly next: KnownGossipMembers; readonly syncWith: string | undefined } {
   if (event.kind !== "contested") return { next: members, syncWith: undefined }
@@ -115,8 +115,10 @@ export const toLayer2MemberState = (member: GossipMember): WireMember["state"] =
   isLiveGossipMember(member) ? "alive" : member.state === "left" ? "left" : "dead"
 
 /** Returns the links that are down on each live member, by member name, or undefined if there are none. */
-export function collectDownLinks({ byName }: KnownGossipMembers): ReadonlyMap<string, DownLinks> | undefined {
-  const found = new Map<string, DownLinks>()
+export function collectDownLinksByNode({
+  byName,
+}: KnownGossipMembers): ReadonlyMap<string, DownInterfaceSummary> | undefined {
+  const found = new Map<string, DownInterfaceSummary>()
   for (const [name, member] of byName)
     if (member.nodeMeta?.downLinks !== undefined && isLiveGossipMember(member))
       found.set(name, member.nodeMeta.downLinks)

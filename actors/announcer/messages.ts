@@ -12,8 +12,8 @@ import type { ServiceDiagnosisDetails } from "./service-details.ts"
 import type { DrainStatus, ShutdownHandOverPlan } from "./drain-messages.ts"
 import type {
   Layer2AddressRole,
-  Layer2Event,
-  Layer2TableSettings,
+  Layer2OwnershipEvent,
+  GlobalLayer2Settings,
   Layer2Report,
   Layer2LivenessReport,
 } from "../layer2/messages.ts"
@@ -30,7 +30,7 @@ export type AnnouncerCommand =
   | { readonly kind: "api-exited" }
   | GossipMemberList
   | Layer2Report
-  | Layer2Event
+  | Layer2OwnershipEvent
   | SplitBrainWitnessReport
   /** The named thread has started or restarted, and needs its full state. */
   | { readonly kind: "thread-started"; readonly thread: "gossip" | "layer2" | "witness" }
@@ -44,7 +44,7 @@ export type AnnouncerCommand =
    */
   | {
       readonly kind: "restore"
-      readonly saved: SavedDesiredState<Layer2TableSettings, Ip, Layer2AddressRole> | undefined
+      readonly saved: SavedDesiredState<GlobalLayer2Settings, Ip, Layer2AddressRole> | undefined
     }
   /** Starts or ends a drain by `troupe drain`. Sent again after a restart of the announcer. */
   | { readonly kind: "drain"; readonly isDrained: boolean }

@@ -1,5 +1,5 @@
 import type { ServiceKey } from "../../config/facts.ts"
-import { type WorkQueueMeter, createWorkQueueMeter } from "../../common/work-meter.ts"
+import { type WorkQueueMetricsRecorder, createWorkQueueMetricsRecorder } from "../../common/work-meter.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** The announcer's pending work: Services to re-evaluate, and addresses and prefixes to publish. Mutated in place. */
@@ -31,7 +31,7 @@ export interface AnnouncerWorkQueues {
   /** The deadline for the next update to the `reports` actor. Undefined if none is due. */
   reportDeadlineMs: number | undefined
   /** The work queue metrics for evaluating which Services this node announces. */
-  readonly deciding: WorkQueueMeter
+  readonly deciding: WorkQueueMetricsRecorder
 }
 
 export const createAnnouncerWorkQueues = (getNowMs: () => number): AnnouncerWorkQueues => ({
@@ -45,5 +45,5 @@ export const createAnnouncerWorkQueues = (getNowMs: () => number): AnnouncerWork
   isDirty: false,
   isFlushScheduled: false,
   reportDeadlineMs: undefined,
-  deciding: createWorkQueueMeter(getNowMs),
+  deciding: createWorkQueueMetricsRecorder(getNowMs),
 })

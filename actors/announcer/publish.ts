@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Context } from "../../supervision/actor.ts"
-import { drainSet } from "../../common/collections.ts"
+import { takeAllFromSet } from "../../common/collections.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { Layer2AddressTableUpdate } from "../layer2/messages.ts"
 import type { RoutesForPrefix } from "../session/messages.ts"
-import { canAnswerUntilHandOver, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { canAnnounceUntilHandOver, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { recordAddressHandOverStart, planShutdownHandOver } from "./drain.ts"
 import type { AnnouncerFacts } from "./facts.ts"
-import { buildLayer2TableEntry, buildLayer2TableHeader, listTakenOverAddresses } from "./layer2-table.ts"
+import { buildLayer2TableEntry, buildLayer2TableSettings, listTakenOverAddresses } from "./layer2-table.ts"
 import { restartGossipMembershipWait } from "./members.ts"
 import type { AnnouncerWorkQueues } from "./pending.ts"
-import { listReportedServices, collectLayer2NetworkState } from "./report.ts"
+import { listAnnounceableServices, collectLayer2NetworkState } from "./report.ts"
 import type { AnnouncerState } from "./state.ts"
 import { computeStickyElectionClaims, buildOwnGossipMetadata } from "./sticky-claims.ts"
 import type { AnnouncerConfig, AnnouncerMessage } from "./wiring.ts"
@@ -52,7 +52,7 @@ const reportAtLatestMs = 2_000
  * Returns the cluster-wide inputs of the layer 2 address table and the BGP routes. When one of these inputs changes, the table
  * and the routes are published again.
  */
-export const getAnnouncerPublishInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
+export const getLayer2TableAndRouteInputs = ({ view, members, witness, configuration }: AnnouncerState) => ({
   view,
   byName: members.byName,
   yieldedToWitness: witness.yielded,
@@ -77,13 +77,13 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
     taken: listTakenOverAddresses(layer2),
     handingOver: drain.handingOver,
   }
-  for (const ip of drainSet(pending.addresses)) {
+  for (const ip of takeAllFromSet(pending.addresses)) {
     const before = table.entries.get(ip)
     const after = buildLayer2TableEntry(ip, before, tableFacts)
     recordAddressHandOverStart(drain, ip, before, after, nowMs)
     table.set(ip, after)
   }
-  sendTable(config, table.commit(buildLayer2TableHeader(config, members.byName, view)), context)
+  sendTable(config, table.commit(buildLayer2TableSettings(config, members.byName, view)), context)
 }
 
 function sendTable(
@@ -100,13 +100,13 @@ function publishRoutes(state: AnnouncerState, view: ClusterView, context: Contex
   const { config, configuration, facts, routes, pending } = state
   // During a shutdown, leave the BGP routes unchanged. The BGP thread closes its sessions itself.
   if (view.leaving === true) return
-  for (const prefix of drainSet(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
+  for (const prefix of takeAllFromSet(pending.prefixes)) routes.set(prefix, collectRoutes(prefix, facts))
   const ineligibleReason = findNodeIneligibleReason(view, view.nodeName)
   const update = routes.commit({
     peers: view.snapshot.peers,
     configured: configuration.peerNames,
     labels: view.nodes.get(view.nodeName)?.labels ?? {},
-    isDrained: ineligibleReason !== undefined && canAnswerUntilHandOver(ineligibleReason),
+    isDrained: ineligibleReason !== undefined && canAnnounceUntilHandOver(ineligibleReason),
   })
   if (update !== undefined) context.send(config.peers, { kind: "advertise", update })
 }
@@ -120,13 +120,13 @@ function collectRoutes(prefix: string, { byPrefix, records }: AnnouncerFacts): R
 }
 
 /** The names of the data sets that the announcer publishes: the layer 2 address table, the BGP routes and the Service list. */
-export const announcerStateTopics = ["table", "routes", "services"] as const
+export const announcerPublishedDataSetNames = ["table", "routes", "services"] as const
 
 /**
  * Sends the layer 2 address table, the BGP routes or the Service list again, as `topic` selects. With `versionCheck`, sends
  * only the version, so that recipients can detect a missed update.
  */
-export function resendDesiredState(
+export function resendAnnouncerDesiredState(
   state: AnnouncerState,
   topic: string,
   operation: "fullUpdate" | "versionCheck",
@@ -180,10 +180,11 @@ export function publishToSplitBrainWitness(state: AnnouncerState, context: Conte
  * Sends the changed Services to the `reports` actor, which writes their status objects. Waits until every Service has been
  * evaluated.
  */
-export function publishServicesToReportsActor(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
+export function publishServicesToStatusReporter(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
-  for (const [key, service] of listReportedServices(drainSet(pending.reports), facts, view)) services.set(key, service)
+  for (const [key, service] of listAnnounceableServices(takeAllFromSet(pending.reports), facts, view))
+    services.set(key, service)
   const update = services.commit({ hasLayer2Table: layer2.table.isPublished })
   if (update !== undefined) context.send(config.reports, { kind: "services", update })
 }

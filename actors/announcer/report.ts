@@ -1,9 +1,12 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { ReportedService, Layer2NetworkState } from "../reports/messages.ts"
+import type { AnnounceableService, Layer2NetworkState } from "../reports/messages.ts"
 import { createBgpNodeCounter, type BgpNodeCounter } from "./bgp-nodes.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { describeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  describeNodeIneligibleReason,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import type { AnnouncerFacts } from "./facts.ts"
 import type { Layer2TableState } from "./layer2-table.ts"
 import type { KnownGossipMembers } from "./members.ts"
@@ -13,11 +16,11 @@ import type { SplitBrainWitnessSyncState } from "./witness.ts"
  * Yields the given Services and how this node announces them, for the actor that writes status objects. The value is undefined
  * for a Service that was deleted or has not been evaluated yet.
  */
-export function* listReportedServices(
+export function* listAnnounceableServices(
   keys: readonly ServiceKey[],
   { records, endpoints }: AnnouncerFacts,
   view: ClusterView,
-): Iterable<readonly [ServiceKey, ReportedService | undefined]> {
+): Iterable<readonly [ServiceKey, AnnounceableService | undefined]> {
   let countNodes: BgpNodeCounter | undefined
   for (const key of keys) {
     const { service, decided } = records.get(key) ?? {}
@@ -31,7 +34,7 @@ export function* listReportedServices(
     const counted = isBgpOnly
       ? { ...bgp, bgpOnlyNodeCount: (countNodes ??= createBgpNodeCounter(view))(service, endpoints.get(key), pool) }
       : bgp
-    yield [key, omitUndefined<ReportedService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
+    yield [key, omitUndefined<AnnounceableService>({ uid, ips: decided.ips, conditions, layer2, bgp: counted })]
   }
 }
 
@@ -53,7 +56,7 @@ export function collectLayer2NetworkState(
     conflicts: witness.report?.conflicts ?? [],
     handOverReason:
       ineligibleReason !== undefined && ineligibleReason !== "leaving"
-        ? describeIneligibleReason(ineligibleReason)
+        ? describeNodeIneligibleReason(ineligibleReason)
         : undefined,
   })
 }

@@ -8,14 +8,14 @@ import type { AnnouncerFacts } from "./facts.ts"
 export interface ServiceDiagnosisDetails {
   readonly kind: "get-service-details"
   /** The Service's details. Absent if it does not exist or belongs to another load balancer. */
-  readonly known?: ProbedService
+  readonly known?: ServiceDiagnosisTarget
   /** Gossip members by name. Empty if gossip is off or has not reported yet. */
   readonly members: ReadonlyMap<string, GossipMember>
   readonly nodes: ReadonlyMap<string, NodeFacts>
 }
 
 /** The addresses, ports and endpoints of a Service that `troupe diagnose` probes. */
-export interface ProbedService {
+export interface ServiceDiagnosisTarget {
   readonly addresses: readonly string[]
   readonly ports: ServiceFacts["ports"]
   readonly endpoints: readonly EndpointSliceEntry[]
@@ -31,7 +31,7 @@ export function collectServiceDiagnosisDetails(
 ): ServiceDiagnosisDetails {
   const { service, decided } = records.get(key) ?? {}
   if (service === undefined) return { kind: "get-service-details", members, nodes }
-  const known: ProbedService = omitUndefined({
+  const known: ServiceDiagnosisTarget = omitUndefined({
     addresses: decided !== undefined && decided.ips.length > 0 ? decided.ips : getIngressIps(service),
     ports: service.ports,
     endpoints: endpoints.get(key)?.endpoints ?? [],

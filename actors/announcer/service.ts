@@ -9,7 +9,7 @@ import { findHandOverTarget, findLayer2Leader } from "../../decisions/announceme
 import { describeElectionPolicyReason, isElectionPolicyReason } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
-  type ElectionInput,
+  type Layer2ElectionInput,
   type ElectionShortlist,
   buildElectionShortlist,
 } from "../../decisions/announcement/shortlist.ts"
@@ -30,7 +30,7 @@ export interface AnnouncementDecisionRequest {
 }
 
 /** The inputs of an announcement decision for one Service. */
-export type AnnouncementDecisionInput = ElectionInput
+export type AnnouncementDecisionInput = Layer2ElectionInput
 
 /** The reply of a Service's actor, which says whether and how this node announces the Service. */
 export interface AnnouncementDecisionResult {

@@ -15,7 +15,7 @@ const delayMs = 3_000
 const shortDelayMs = 1_000
 
 /** The endpoints of a Service, some of which are too new to be used in elections. */
-export interface StabilizingEndpoints {
+export interface EndpointStabilizationState {
   readonly all: EndpointFacts
   /**
    * When each node got its first endpoint for the Service, on the monotonic clock. Lists only nodes whose endpoints are still
@@ -32,9 +32,9 @@ export interface StabilizingEndpoints {
  */
 export function selectStableEndpoints(
   all: EndpointFacts,
-  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: StabilizingEndpoints | undefined },
+  before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: EndpointStabilizationState | undefined },
   nowMs: number,
-): { readonly counted: EndpointFacts; readonly stabilizing?: StabilizingEndpoints } {
+): { readonly counted: EndpointFacts; readonly stabilizing?: EndpointStabilizationState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
   const established = listServingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
   if (established.length === 0) return { counted: all }

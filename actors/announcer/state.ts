@@ -1,10 +1,10 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredState } from "../../supervision/desired-state.ts"
-import type { BgpSettings } from "../peers/messages.ts"
-import type { ReportedService, Layer2NetworkState, ReportedServicesHeader } from "../reports/messages.ts"
+import type { NodeBgpPeeringInputs } from "../peers/messages.ts"
+import type { AnnounceableService, Layer2NetworkState, AnnounceableServicesMetadata } from "../reports/messages.ts"
 import type { RoutesForPrefix } from "../session/messages.ts"
-import { type SpeakerConfiguration, createSpeakerConfiguration } from "./configuration.ts"
+import { type SpeakerConfigurationState, createSpeakerConfigurationState } from "./configuration.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { type DrainState, createDrainState } from "./drain.ts"
 import { initialSpreadElectionState, type SpreadElectionState } from "./election-facts.ts"
@@ -23,7 +23,7 @@ import { initialSplitBrainWitnessSync, type SplitBrainWitnessSyncState } from ".
 export interface AnnouncerState {
   readonly config: AnnouncerConfig
   facts: AnnouncerFacts
-  configuration: SpeakerConfiguration
+  configuration: SpeakerConfigurationState
   members: KnownGossipMembers
   layer2: Layer2TableState
   sticky: StickyElectionState
@@ -37,9 +37,9 @@ export interface AnnouncerState {
   spreadPolicy: SpreadElectionState
   readonly pending: AnnouncerWorkQueues
   /** The BGP routes by prefix, as published to the `peers` actor. */
-  readonly routes: DesiredState<BgpSettings, string, RoutesForPrefix>
+  readonly routes: DesiredState<NodeBgpPeeringInputs, string, RoutesForPrefix>
   /** The Services and their announcements, as published to the `reports` actor. */
-  readonly services: DesiredState<ReportedServicesHeader, ServiceKey, ReportedService>
+  readonly services: DesiredState<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>
   /** The state of gossip and layer 2 that was last sent to the `reports` actor. */
   networkState: Layer2NetworkState | undefined
 }
@@ -52,7 +52,7 @@ export function createAnnouncerState(
   return {
     config,
     facts: createAnnouncerFacts(),
-    configuration: createSpeakerConfiguration(getNowMs),
+    configuration: createSpeakerConfigurationState(getNowMs),
     members: initialKnownGossipMembers,
     layer2: createLayer2TableState(new DesiredState(self, "table")),
     sticky: initialStickyElectionState,

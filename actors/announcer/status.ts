@@ -1,9 +1,9 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { BgpPeeringStatus } from "../peers/messages.ts"
-import { type BgpDecision, describeBgpReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
-import { type Layer2Decision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
+import { type BgpAnnouncementDecision, describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
+import { type Layer2AnnouncementDecision, findLayer2Leader } from "../../decisions/announcement/layer2.ts"
 import { type NodeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import {
   decideServiceAnnouncement,
@@ -156,20 +156,21 @@ function buildServiceStatus(
     bgp: omitUndefined({
       announced: announcement?.bgp !== undefined,
       withheld: getWithdrawalReason(bgp.decision),
-      reasons: bgp.reasons.map(describeBgpReason),
+      reasons: bgp.reasons.map(describeBgpAnnouncementReason),
     }),
     layer2: omitUndefined({
       announced: announcement?.layer2 !== undefined,
       withheld: getWithdrawalReason(layer2.decision),
-      reasons: layer2.reasons.map(describeLayer2Reason),
+      reasons: layer2.reasons.map(describeLayer2AnnouncementReason),
       interfaces: layer2.decision.kind === "announce" ? layer2.decision.interfaces : undefined,
       leader: findLayer2Leader(layer2),
     }),
   }
 }
 
-const getWithdrawalReason = (decision: BgpDecision | Layer2Decision): WithdrawalReason | undefined =>
-  decision.kind === "withhold" ? decision.reason : undefined
+const getWithdrawalReason = (
+  decision: BgpAnnouncementDecision | Layer2AnnouncementDecision,
+): WithdrawalReason | undefined => (decision.kind === "withhold" ? decision.reason : undefined)
 
 /** Collects the values of the speaker's metrics. */
 export function collectSpeakerMetrics(state: AnnouncerState, bgp: BgpPeeringStatus): SpeakerMetrics {

@@ -1,7 +1,7 @@
-import { hashAddress, type StickyAddressClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashIpAddress, type StickyAddressClaim, nodeMetaVersion, type NodeMeta } from "../../cluster/node-meta.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
-import { selectRelevantDownLinks } from "../../decisions/announcement/down-links.ts"
+import { selectDownLinksAffectingLayer2 } from "../../decisions/announcement/down-links.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { Layer2Report } from "../layer2/messages.ts"
 import type { AnnouncerServiceRecords } from "./facts.ts"
@@ -65,7 +65,7 @@ const maxEpoch = 65_535
  * new claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the
  * node that took the address over keeps it.
  */
-export function claimHeldStickyAddresses(
+export function claimAnnouncedStickyAddresses(
   before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
   announcedAddresses: ReadonlyMap<Ip, StickyElectionAddress>,
   getOthersEpoch: (address: number) => number | undefined,
@@ -78,7 +78,7 @@ export function claimHeldStickyAddresses(
   for (const [ip, { isDefaultLeader, isTakenOver }] of announcedAddresses) {
     const since = before.sinceMs.get(ip) ?? nowMs
     sinceMs.set(ip, since)
-    const address = hashAddress(ip)
+    const address = hashIpAddress(ip)
     const epoch = claimed.get(address)
     if (epoch === undefined && !isTakenOver && nowMs < since + claimAfterMs) {
       dueMs = Math.min(dueMs, since + claimAfterMs)
@@ -105,7 +105,7 @@ export function claimHeldStickyAddresses(
  * The delay before this node publishes its claim (election policy `sticky`) to an address that it took over. It batches several
  * take-overs into one gossip update.
  */
-export const addressTakeoverClaimDelayMs = 10
+export const stickyClaimAfterTakeoverDelayMs = 10
 
 /** The inputs for computing which addresses this node claims under the election policy `sticky`. */
 export interface StickyElectionClaimInput {
@@ -139,7 +139,7 @@ export function computeStickyElectionClaims(
   const claims = getOwnClaims(before, nodeName, members) ?? []
   const sinceMs = before?.sinceMs ?? new Map<Ip, number>()
   const held = findHeldAddresses(facts, nowMs)
-  return claimHeldStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
+  return claimAnnouncedStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
 /**
@@ -196,7 +196,7 @@ export function buildOwnGossipMetadata(
     version: nodeMetaVersion,
     macs: report.macs,
     subnets: report.subnets,
-    downLinks: view && report.down && selectRelevantDownLinks(report.down, view),
+    downLinks: view && report.down && selectDownLinksAffectingLayer2(report.down, view),
     claims: getOwnClaims(claiming, config.nodeName, members),
     drained: isDrained || undefined,
     isLivenessOff: !config.livenessConfig.liveness || undefined,

@@ -1,9 +1,9 @@
-import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import {
-  describeIneligibleReason,
-  isReasonIgnoredByMetallb,
+  describeNodeIneligibleReason,
+  isIneligibilityIgnoredByMetallb,
   type NodeIneligibleReason,
 } from "../../decisions/announcement/node-eligibility.ts"
 
@@ -31,11 +31,11 @@ export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerd
   if (decision.kind !== "considered") return warnings
   for (const reason of decision.bgp.reasons) {
     if (reason.rule === "conflicting-local-pref") {
-      addWarning("error", describeBgpReason(reason), { event: "skipping should announce bgp" })
-    } else if (reason.rule === "node-ineligible" && !isReasonIgnoredByMetallb(reason.reason)) {
+      addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
+    } else if (reason.rule === "node-ineligible" && !isIneligibilityIgnoredByMetallb(reason.reason)) {
       // Warn only in the cases where MetalLB warns. A drain needs no warning: it is intentional, and the route withdrawal is
       // logged elsewhere.
-      const message = `this node is not eligible to announce Services: ${describeIneligibleReason(reason.reason)}`
+      const message = `this node is not eligible to announce Services: ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",
         reason: metallbReasons[reason.reason] ?? "",
@@ -44,9 +44,9 @@ export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerd
   }
   for (const reason of decision.layer2.reasons) {
     if (reason.rule === "leader-lacks-endpoint") {
-      addWarning("warn", describeLayer2Reason(reason), { event: "skipping should announce l2" })
+      addWarning("warn", describeLayer2AnnouncementReason(reason), { event: "skipping should announce l2" })
     } else if (reason.rule === "shared-ip-with-service-selector") {
-      addWarning("warn", describeLayer2Reason(reason), {
+      addWarning("warn", describeLayer2AnnouncementReason(reason), {
         event: "skipping should announce l2",
         reason: "allow-shared-ip is incompatible with serviceSelectors on L2 advertisements",
       })

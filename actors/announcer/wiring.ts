@@ -6,8 +6,8 @@ import type { DesiredStateResyncRequest } from "../../supervision/desired-state.
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { HistoryCommand } from "../history/messages.ts"
 import type { Layer2Command, Layer2AddressTableUpdate } from "../layer2/messages.ts"
-import type { PeersActorCommand } from "../peers/messages.ts"
-import type { SpeakerReportsCommand } from "../reports/messages.ts"
+import type { BgpPeerManagerCommand } from "../peers/messages.ts"
+import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type { SplitBrainWitnessConnection } from "./yield-to-witness.ts"
 import type { AnnouncerCommand } from "./messages.ts"
 import type { AnnouncementDecisionResult } from "./service.ts"
@@ -19,8 +19,8 @@ export interface AnnouncerConfig {
   /** The gossip actor. Absent if gossip is off; every node of the cluster is then a candidate. */
   readonly gossip?: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly peers: ActorRef<PeersActorCommand>
-  readonly reports: ActorRef<SpeakerReportsCommand>
+  readonly peers: ActorRef<BgpPeerManagerCommand>
+  readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records decisions for `troupe history`. Absent if the history is off. */
   readonly history?: ActorRef<HistoryCommand>
   /** The actor that keeps the accepted configuration and the layer 2 table across restarts of the announcer. */

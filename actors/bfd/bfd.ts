@@ -2,9 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
-import { syncBfdReceiverWithSessions, getControlSocketSpec } from "./sync-receiver.ts"
+import { syncBfdReceiverWithSessions, getBfdControlSocketSpec } from "./sync-receiver.ts"
 import { zeroBfdCounters, sumBfdCounters } from "./counters.ts"
-import { selectSingleOrMultihop } from "./hops.ts"
+import { selectBfdSingleOrMultihop } from "./hops.ts"
 import {
   toBfdSessionKey,
   type BfdCommand,
@@ -176,7 +176,7 @@ const resolveHopMode = (
 ): DesiredBfdSession =>
   known?.report.state === "up"
     ? { ...requested, multihop: known.desired.multihop }
-    : selectSingleOrMultihop(requested, links)
+    : selectBfdSingleOrMultihop(requested, links)
 
 /**
  * Selects single-hop or multihop mode again after this node's interface addresses have changed. Sessions that are Up keep their
@@ -358,7 +358,7 @@ function publish(state: BfdActorState, context: Self): BfdActorState {
 function buildReport({ sessions, receiver, refused }: BfdActorState): BfdReport {
   const reports: BfdSessionReport[] = []
   for (const { report, isClosing, desired } of sessions.values()) {
-    const socketError = report.state === "down" ? receiver.error(getControlSocketSpec(desired)) : undefined
+    const socketError = report.state === "down" ? receiver.error(getBfdControlSocketSpec(desired)) : undefined
     if (!isClosing) reports.push(socketError === undefined ? report : { ...report, diagnostic: socketError })
   }
   return { kind: "bfd-report", sessions: reports, dropped: { ...receiver.dropped }, refused }

@@ -63,7 +63,7 @@ export function findSessionForBfdPacket<Owner>(
  * Returns the reason to drop an Echo packet that is addressed to this node. Returns undefined if a single-hop BFD peer sent the
  * packet.
  */
-export function findEchoDropReason(
+export function findBfdEchoDropReason(
   lookupTable: BfdSessionLookupTable<unknown>,
   packetInfo: BfdPacketInfo,
 ): BfdDropReason | undefined {

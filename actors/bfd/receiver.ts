@@ -12,7 +12,7 @@ import type {
   ActorEnvironment,
 } from "../../supervision/environment.ts"
 import {
-  findEchoDropReason,
+  findBfdEchoDropReason,
   type BfdSessionLookupTable,
   buildBfdSessionLookupTable,
   type BfdDropReason,
@@ -21,7 +21,7 @@ import {
 } from "./demultiplex.ts"
 
 /** A received Control packet, as delivered to its session actor. */
-export interface ReceivedControlPacket {
+export interface ReceivedBfdControlPacket {
   readonly kind: "packet"
   readonly packet: BfdPacket
   /** The destination address of the packet. `interfaceIndex` is the interface that received it. */
@@ -37,7 +37,7 @@ export interface BfdReceiveSocketSpec {
   /** True if the socket receives Echo packets instead of Control packets. */
   readonly isEcho?: true
 }
-type Owner = ActorRef<ReceivedControlPacket>
+type Owner = ActorRef<ReceivedBfdControlPacket>
 
 /**
  * Owns the UDP sockets that receive BFD packets. It decodes each packet and sends it directly to the actor of the matching
@@ -50,14 +50,18 @@ export class BfdReceiver {
   interfaces: ReadonlyMap<number, string> = new Map()
   readonly #environment: ActorEnvironment
   readonly #log: Log
-  readonly #deliver: (to: Owner, received: ReceivedControlPacket) => void
+  readonly #deliver: (to: Owner, received: ReceivedBfdControlPacket) => void
   #directory: BfdSessionLookupTable<Owner> = buildBfdSessionLookupTable<Owner>([])
   /** The open UDP sockets. For a socket in a VRF, `device` is the interface index of the VRF device at the time of binding. */
   readonly #sockets = new Map<string, { readonly socket: DatagramSocket; readonly device: number | undefined }>()
   readonly #openErrors = new Map<string, string>()
   #shared = false
 
-  constructor(environment: ActorEnvironment, log: Log, deliver: (to: Owner, received: ReceivedControlPacket) => void) {
+  constructor(
+    environment: ActorEnvironment,
+    log: Log,
+    deliver: (to: Owner, received: ReceivedBfdControlPacket) => void,
+  ) {
     this.#environment = environment
     this.#log = log
     this.#deliver = deliver
@@ -131,7 +135,7 @@ export class BfdReceiver {
     if (which.isEcho) {
       // Send the peer's Echo packet back. This is needed for FRR, which addresses its IPv6 Echo packets to its neighbor. Standard
       // Echo packets are addressed to their own sender (RFC 5881 §4), and the kernel forwards those.
-      const reason = findEchoDropReason(this.#directory, envelope)
+      const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
       return void this.#sockets.get(toSocketKey(which))?.socket.send(bytes, from, interfaceIndex)
     }

@@ -17,9 +17,9 @@ import type { DatagramBindOptions, DatagramSocket } from "../../supervision/envi
 import { incrementBfdCounters, zeroBfdCounters } from "./counters.ts"
 import { BfdEchoSender, type BfdEchoSenderConfig } from "./echo-link.ts"
 import type { BfdCounters, BfdSessionReport, DesiredBfdSession } from "./messages.ts"
-import type { ReceivedControlPacket } from "./receiver.ts"
+import type { ReceivedBfdControlPacket } from "./receiver.ts"
 import { describeBfdState, buildBfdSessionReport, hasSameBfdStatus } from "./session-report.ts"
-import { type ResolvedBfdSession, resolveBfdSession, listBfdSourcePorts } from "./settings.ts"
+import { type ValidatedBfdSessionSettings, validateAndConvertBfdSettings, listBfdSourcePorts } from "./settings.ts"
 
 /** Messages from a session actor to its parent. */
 export type BfdSessionEvent =
@@ -39,7 +39,7 @@ export type BfdSessionMessage =
   | { readonly kind: "desired"; readonly desired: DesiredBfdSession }
   /** Closes the BFD session. It sends AdminDown until the peer's Detection Time has passed, and then reports `closed`. */
   | { readonly kind: "close" }
-  | ReceivedControlPacket
+  | ReceivedBfdControlPacket
   | { readonly kind: "timer"; readonly timer: BfdTimerName }
   | { readonly kind: "echo-returned"; readonly sequence: number }
   | { readonly kind: "open" }
@@ -54,7 +54,7 @@ interface Sender {
 export interface BfdSessionActorState {
   readonly config: BfdSessionConfig
   readonly desired?: DesiredBfdSession
-  readonly plan?: ResolvedBfdSession
+  readonly plan?: ValidatedBfdSessionSettings
   readonly session?: BfdSession
   readonly sender?: Sender
   readonly echoLink?: BfdEchoSender
@@ -128,7 +128,7 @@ function handle(state: BfdSessionActorState, message: BfdSessionMessage, context
 
 function configure(state: BfdSessionActorState, desired: DesiredBfdSession, context: Self): BfdSessionActorState {
   context.timers.cancel("close-timeout")
-  const plan = resolveBfdSession(desired)
+  const plan = validateAndConvertBfdSettings(desired)
   const { error: _, ...rest } = state
   const next: BfdSessionActorState = { ...rest, desired, isClosing: false }
   if (!plan.ok) {
@@ -173,7 +173,7 @@ function startSession(state: BfdSessionActorState, context: Self): BfdSessionAct
 
 function openSender(
   { desired, config }: BfdSessionActorState,
-  plan: ResolvedBfdSession,
+  plan: ValidatedBfdSessionSettings,
   { environment }: Self,
 ): Sender | string {
   const any = plan.peer.includes(":") ? "::" : "0.0.0.0"
@@ -205,7 +205,7 @@ function close(state: BfdSessionActorState, context: Self): BfdSessionActorState
 
 function onControlPacket(
   state: BfdSessionActorState,
-  { packet, to, interfaceIndex }: ReceivedControlPacket,
+  { packet, to, interfaceIndex }: ReceivedBfdControlPacket,
   context: Self,
 ): BfdSessionActorState {
   const linked = openEchoLink(state, to, interfaceIndex, context)
@@ -305,7 +305,7 @@ function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): Bf
  * Reopens the socket after a send error. A socket stays bound to a deleted interface, even if a new one has the same
  * name.
  */
-function rebind(state: BfdSessionActorState, plan: ResolvedBfdSession, context: Self): BfdSessionActorState {
+function rebind(state: BfdSessionActorState, plan: ValidatedBfdSessionSettings, context: Self): BfdSessionActorState {
   const { desired, sender: before } = state
   if (desired?.interface === undefined && desired?.vrf === undefined) return state
   const sender = openSender(state, plan, context)

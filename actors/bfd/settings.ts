@@ -23,7 +23,7 @@ export function listBfdSourcePorts(slot: number, random: number): readonly numbe
   )
 }
 
-export interface ResolvedBfdSession {
+export interface ValidatedBfdSessionSettings {
   readonly peer: Ip
   readonly local?: Ip
   readonly settings: BfdSettings
@@ -43,10 +43,10 @@ type Field = keyof typeof bounds
 
 const getProfileValue = (profile: BfdProfile, field: Field): number => profile[field] ?? defaults[field]
 
-export const getMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
+export const getBfdProfileMinimumTtl = (profile: BfdProfile): number => getProfileValue(profile, "minimumTtl")
 
 /** Validates a session, applies the defaults, and converts its intervals to microseconds. */
-export function resolveBfdSession(desired: DesiredBfdSession): Result<ResolvedBfdSession, string> {
+export function validateAndConvertBfdSettings(desired: DesiredBfdSession): Result<ValidatedBfdSessionSettings, string> {
   const { profile, multihop } = desired
   for (const field of Object.keys(bounds) as Field[]) {
     const [low, high] = bounds[field]

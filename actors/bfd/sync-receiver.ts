@@ -2,11 +2,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdSessionLookupEntry } from "./demultiplex.ts"
 import type { DesiredBfdSession } from "./messages.ts"
-import type { ReceivedControlPacket, BfdReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
-import { getMinimumTtl, resolveBfdSession } from "./settings.ts"
+import type { ReceivedBfdControlPacket, BfdReceiveSocketSpec, BfdReceiver } from "./receiver.ts"
+import { getBfdProfileMinimumTtl, validateAndConvertBfdSettings } from "./settings.ts"
 
 interface SessionEntry {
-  readonly ref: ActorRef<ReceivedControlPacket>
+  readonly ref: ActorRef<ReceivedBfdControlPacket>
   readonly desired: DesiredBfdSession
   readonly discriminator: number
 }
@@ -14,21 +14,21 @@ interface SessionEntry {
 /** Opens the UDP sockets that the BFD sessions need, and updates the table that matches received packets to sessions. */
 export function syncBfdReceiverWithSessions(receiver: BfdReceiver, sessions: Iterable<SessionEntry>): void {
   const needed: BfdReceiveSocketSpec[] = []
-  const targets: BfdSessionLookupEntry<ActorRef<ReceivedControlPacket>>[] = []
+  const targets: BfdSessionLookupEntry<ActorRef<ReceivedBfdControlPacket>>[] = []
   for (const { ref, desired, discriminator } of sessions) {
-    const plan = resolveBfdSession(desired)
+    const plan = validateAndConvertBfdSettings(desired)
     if (!plan.ok) continue
     const { peer, local } = plan.value
     const { multihop, profile } = desired
-    needed.push(getControlSocketSpec(desired))
-    if (!multihop) needed.push({ ...getControlSocketSpec(desired), isEcho: true })
+    needed.push(getBfdControlSocketSpec(desired))
+    if (!multihop) needed.push({ ...getBfdControlSocketSpec(desired), isEcho: true })
     targets.push(
       omitUndefined({
         owner: ref,
         discriminator,
         peer,
         multihop,
-        minimumTtl: getMinimumTtl(profile),
+        minimumTtl: getBfdProfileMinimumTtl(profile),
         local,
         interface: desired.interface,
         vrf: desired.vrf,
@@ -40,5 +40,5 @@ export function syncBfdReceiverWithSessions(receiver: BfdReceiver, sessions: Ite
 }
 
 /** Returns the socket on which a session receives Control packets. */
-export const getControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): BfdReceiveSocketSpec =>
+export const getBfdControlSocketSpec = ({ peer, multihop, vrf }: DesiredBfdSession): BfdReceiveSocketSpec =>
   omitUndefined({ family: peer.includes(":") ? "ipv6" : "ipv4", multihop, vrf })

@@ -7,20 +7,20 @@ import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import { probeNodeByTcp } from "../node-watch/tcp-probe.ts"
 import type { DeadNodesStatusRequest, DeadNodesStatus } from "./messages.ts"
 import {
-  decideDeadNode,
+  decideWhetherNodeIsDead,
   type KubernetesNodeStatus,
   type DeadNodeEvidence,
-  type DeadNodeLimits,
+  type DeadNodeDeclarationLimits,
   type DeadNodeVerdict,
   describeDeadNodeReason,
 } from "../../decisions/dead-node.ts"
 
 /** The settings of the actor that declares nodes dead. */
-export interface DeadNodesConfig {
+export interface DeadNodeDetectorConfig {
   readonly api: ClusterApi
   /** If true, the Pods of a dead node are marked not ready. Otherwise the node is only reported. */
   readonly shouldFence: boolean
-  readonly limits: DeadNodeLimits
+  readonly limits: DeadNodeDeclarationLimits
   /** Returns true if this controller is the leader. Only the leader records Events. */
   readonly isLeader: () => boolean
 }
@@ -44,7 +44,7 @@ interface StoredReport {
 }
 
 interface DeadNodesState {
-  readonly config: DeadNodesConfig
+  readonly config: DeadNodeDetectorConfig
   readonly nodes: Map<string, NodeFacts>
   /**
    * The latest report of unresponsive nodes from each speaker, by the speaker's node. A report that existed before this actor
@@ -110,7 +110,7 @@ const component = "metallb-controller"
  * Decides from the speakers' reports which nodes are dead and, if configured, marks their Pods not ready. It also runs in
  * standby controllers, because the leader may be on the dead node. All controllers write the same values.
  */
-export const deadNodesActor: Actor<DeadNodesConfig, DeadNodesState, Message> = {
+export const deadNodeDetectorActor: Actor<DeadNodeDetectorConfig, DeadNodesState, Message> = {
   kind: "dead-nodes",
   start(config, context) {
     const watched = { nodes: true, silentNodes: true }
@@ -297,7 +297,7 @@ const listFreshReports = ({ reports }: DeadNodesState, nowMs: number): readonly 
 function decideNode(state: DeadNodesState, node: string, nowMs: number): DeadNodeVerdict {
   const { nodes, dead, leases, connectedSinceMs = nowMs, config } = state
   const fresh = listFreshReports(state, nowMs)
-  return decideDeadNode({
+  return decideWhetherNodeIsDead({
     node,
     reports: new Map(fresh.map(([speaker, { report }]) => [speaker, report])),
     late: new Set(fresh.filter(([, { late }]) => late.has(node)).map(([speaker]) => speaker)),

@@ -4,15 +4,15 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, AdvertisedRoutesReport } from "../session/messages.ts"
-import { findRemovedRouters, buildFrrConfiguration } from "./neighbours.ts"
+import type { BgpCommand, BgpReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
+import { findRemovedFrrRouters, buildFrrConfiguration } from "./neighbours.ts"
 import {
-  filterAnnouncedRoutes,
+  listRoutesAnnouncedByFrr,
   type FrrSessionHistories,
   buildFrrSessionReports,
   updateFrrSessionHistories,
 } from "./sessions.ts"
-import { DesiredPeerTable } from "../session/peer-table.ts"
+import { DesiredBgpPeerTable } from "../session/peer-table.ts"
 
 export interface FrrActorConfig {
   readonly host: FrrBackendApi
@@ -28,8 +28,8 @@ interface FrrState {
   readonly host: FrrBackendApi
   readonly stop: () => void
   /** The desired BGP peers. Undefined before the first update. */
-  readonly peers: readonly DesiredPeer[] | undefined
-  readonly table: DesiredPeerTable
+  readonly peers: readonly DesiredBgpPeer[] | undefined
+  readonly table: DesiredBgpPeerTable
   /** True once any BGP peer has been configured. Until then, this actor sends no configuration to FRR. */
   readonly isConfigured: boolean
   /** The configuration that was last sent to FRR. It includes empty `router bgp` blocks that are about to be removed. */
@@ -64,7 +64,7 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
       host,
       stop: () => subscription.stop(),
       peers: undefined,
-      table: new DesiredPeerTable(),
+      table: new DesiredBgpPeerTable(),
       isConfigured: false,
       lastSent: emptyConfiguration,
       skippedPeers: new Map(),
@@ -105,13 +105,13 @@ export const frrActor: Actor<FrrActorConfig, FrrState, Message> = {
   stop: (state) => state.stop(),
 }
 
-function setPeers(state: FrrState, peers: readonly DesiredPeer[], context: Context<Message>): FrrState {
+function setPeers(state: FrrState, peers: readonly DesiredBgpPeer[], context: Context<Message>): FrrState {
   const { configuration, skippedPeers } = buildFrrConfiguration(peers)
   for (const [name, reason] of skippedPeers)
     if (state.skippedPeers.get(name) !== reason)
       context.log.error("failed to create BGP session", { op: "connect", name, error: reason })
   const isConfigured = state.isConfigured || peers.length > 0
-  const removedRouters = findRemovedRouters(state.lastSent, configuration)
+  const removedRouters = findRemovedFrrRouters(state.lastSent, configuration)
   if (removedRouters.length > 0) context.timers.set("leave", emptyRouterLingerMs, { kind: "routers-left" })
   const lastSent = { ...configuration, routers: [...configuration.routers, ...removedRouters] }
   state.host.desire(isConfigured ? lastSent : undefined)
@@ -155,7 +155,7 @@ function publish(state: FrrState, context: Context<Message>): FrrState {
 }
 
 /** Redacts passwords, because errors from FRR may quote its configuration. */
-function redactPasswords(text: string, peers: readonly DesiredPeer[]): string {
+function redactPasswords(text: string, peers: readonly DesiredBgpPeer[]): string {
   const passwords = peers.flatMap(({ session: { password } }) => (password ? [password] : []))
   return passwords.reduce((all, password) => all.replaceAll(password, "<redacted>"), text)
 }
@@ -164,7 +164,7 @@ function redactPasswords(text: string, peers: readonly DesiredPeer[]): string {
 function buildRoutesReport({ peers = [], histories, status }: FrrState, name: string): AdvertisedRoutesReport {
   const peer = peers.find((candidate) => candidate.name === name)
   const isUp = histories.get(name)?.state === "established"
-  const sent = peer === undefined || !isUp ? [] : filterAnnouncedRoutes(peer, status)
+  const sent = peer === undefined || !isUp ? [] : listRoutesAnnouncedByFrr(peer, status)
   return {
     kind: "routes-report",
     nextHops: {},

@@ -1,6 +1,6 @@
 import { apiGroup } from "../../common/api-group.ts"
 import {
-  listNeighbourFamilies,
+  listFrrNeighborIpFamilies,
   getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
@@ -8,9 +8,9 @@ import {
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { validateFrrNeighbour } from "../../protocols/frr/validate.ts"
-import type { DesiredPeer, RouteGroup } from "../session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup } from "../session/messages.ts"
 
-export interface FrrConfigurationResult {
+export interface FrrConfigurationAndSkippedPeers {
   readonly configuration: FrrConfiguration
   /** The peers that were left out of FRR's configuration: the reason for each, by peer name. */
   readonly skippedPeers: ReadonlyMap<string, string>
@@ -20,7 +20,7 @@ export interface FrrConfigurationResult {
  * Builds FRR's configuration. A peer with a setting that FRR cannot express is omitted, so that it never runs without
  * that setting.
  */
-export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigurationResult {
+export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationAndSkippedPeers {
   const skippedPeers = new Map<string, string>()
   const routers = new Map<string, FrrRouter & { readonly neighbours: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
@@ -51,12 +51,12 @@ export function buildFrrConfiguration(peers: readonly DesiredPeer[]): FrrConfigu
  * because FRR sends a NOTIFICATION when a neighbor is removed, but not when the whole block is. Without a NOTIFICATION, a peer
  * with graceful restart would keep the routes.
  */
-export const findRemovedRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
+export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
     .map((router) => ({ ...router, neighbours: [] }))
 
-function buildNeighbour({ session, frr, routes }: DesiredPeer): FrrNeighborConfig {
+function buildNeighbour({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {
   const { address, families } = session
   const neighbour: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
@@ -76,7 +76,7 @@ function buildNeighbour({ session, frr, routes }: DesiredPeer): FrrNeighborConfi
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
-  const activeFamilies = listNeighbourFamilies(neighbour)
+  const activeFamilies = listFrrNeighborIpFamilies(neighbour)
   return {
     ...neighbour,
     routes: mergeGroups(routes).flatMap((group) => {
@@ -103,7 +103,7 @@ function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   return hasDuplicates ? [...byPrefix].map(([prefix, group]) => ({ ...group, prefixes: [prefix] })) : groups
 }
 
-const buildTimers = ({ holdSeconds, keepaliveSeconds = holdSeconds / 3 }: DesiredPeer["session"]) => ({
+const buildTimers = ({ holdSeconds, keepaliveSeconds = holdSeconds / 3 }: DesiredBgpPeer["session"]) => ({
   holdMs: holdSeconds * 1000,
   keepaliveMs: keepaliveSeconds * 1000,
 })

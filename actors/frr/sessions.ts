@@ -1,8 +1,8 @@
 import type { FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
-import { getPrefixFamily, formatNeighbourId } from "../../protocols/frr/configuration.ts"
+import { getPrefixFamily, formatFrrNeighborId } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { DesiredPeer, BgpSessionReport, BgpTransportReport } from "../session/messages.ts"
-import { listSessionFamilies } from "../session/offer.ts"
+import type { DesiredBgpPeer, BgpSessionReport, BgpTransportReport } from "../session/messages.ts"
+import { listBgpSessionIpFamilies } from "../session/offer.ts"
 
 /** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
 export interface FrrSessionHistory {
@@ -18,7 +18,7 @@ export type FrrSessionHistories = ReadonlyMap<string, FrrSessionHistory>
 /** Updates the session histories, by peer name. A session that FRR does not list is Idle. */
 export function updateFrrSessionHistories(
   before: FrrSessionHistories,
-  peers: readonly DesiredPeer[],
+  peers: readonly DesiredBgpPeer[],
   status: FrrStatus,
   skippedPeers: ReadonlyMap<string, string>,
   nowMs: number,
@@ -44,12 +44,12 @@ export function updateFrrSessionHistories(
 }
 
 const findFrrSession = (
-  { session: { address, vrf } }: DesiredPeer,
+  { session: { address, vrf } }: DesiredBgpPeer,
   { sessions }: FrrStatus,
-): FrrSessionStatus | undefined => sessions.get(formatNeighbourId(address, vrf))
+): FrrSessionStatus | undefined => sessions.get(formatFrrNeighborId(address, vrf))
 
 export function buildFrrSessionReports(
-  peers: readonly DesiredPeer[],
+  peers: readonly DesiredBgpPeer[],
   histories: FrrSessionHistories,
   status: FrrStatus,
 ): readonly BgpSessionReport[] {
@@ -85,17 +85,20 @@ export function buildFrrSessionReports(
 }
 
 /** Returns the distinct prefixes in the peer's address families. */
-function listPeerPrefixes({ session, routes }: DesiredPeer): readonly string[] {
-  const families = listSessionFamilies(session)
+function listPeerPrefixes({ session, routes }: DesiredBgpPeer): readonly string[] {
+  const families = listBgpSessionIpFamilies(session)
   const all = new Set(routes.flatMap(({ prefixes }) => prefixes))
   return [...all].filter((prefix) => families.includes(getPrefixFamily(prefix)))
 }
 
 /** Returns the routes of a peer that FRR already advertises. */
-export const filterAnnouncedRoutes = ({ routes }: DesiredPeer, { announced }: FrrStatus): DesiredPeer["routes"] =>
+export const listRoutesAnnouncedByFrr = (
+  { routes }: DesiredBgpPeer,
+  { announced }: FrrStatus,
+): DesiredBgpPeer["routes"] =>
   routes.map((group) => ({ ...group, prefixes: group.prefixes.filter((prefix) => announced.has(prefix)) }))
 
-const buildTransportReport = ({ session, frr }: DesiredPeer): BgpTransportReport =>
+const buildTransportReport = ({ session, frr }: DesiredBgpPeer): BgpTransportReport =>
   omitUndefined({
     remote: { address: session.address, port: session.port },
     authentication: session.password === undefined && frr?.passwordSecret === undefined ? "none" : "md5",

@@ -1,7 +1,7 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationDecidedMessage } from "./messages.ts"
-import { describeRetentionAndConflicts } from "../../decisions/allocation/reasons.ts"
+import { describeAddressReuseAndConflicts } from "../../decisions/allocation/reasons.ts"
 
 /** Builds the history entry for an address allocation. Returns undefined if the Service neither had nor needs an address. */
 export function buildAllocationHistoryEntry({
@@ -13,7 +13,7 @@ export function buildAllocationHistoryEntry({
   overwrittenBy,
 }: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
-  const text = condition && [condition.message, ...describeRetentionAndConflicts(reasons)].join("; ")
+  const text = condition && [condition.message, ...describeAddressReuseAndConflicts(reasons)].join("; ")
   const common = { atMs, service, reasons: text, overwrittenBy }
   if (ingress.length > 0) {
     const type = ingress.join() === before.join() ? "address-kept" : "address-assigned"

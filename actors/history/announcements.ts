@@ -1,6 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
+import {
+  describeLayer2AnnouncementReason,
+  type Layer2AnnouncementReason,
+} from "../../decisions/announcement/layer2-reasons.ts"
 import { findHandOverTarget } from "../../decisions/announcement/layer2.ts"
 import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import { type AnnouncementProtocol, listAnnouncedAddresses } from "../../decisions/announcement/transition.ts"
@@ -51,7 +54,7 @@ export function describeAnnouncementReasons(
   protocol: AnnouncementProtocol,
 ): string {
   if (decision.kind !== "considered") return serviceReasons.map(describeCommonAnnouncementReason).join("; ")
-  if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpReason).join("; ")
+  if (protocol === "bgp") return decision.bgp.reasons.map(describeBgpAnnouncementReason).join("; ")
   const reasons = decision.layer2.reasons.filter(({ rule }) => rule !== "interfaces")
   return reasons.map(summarizeLayer2).join("; ")
 }
@@ -59,8 +62,8 @@ export function describeAnnouncementReasons(
 const maxCandidates = 3
 
 /** Summarizes an election as leader and standbys. `troupe explain` shows the scores and hashes. */
-function summarizeLayer2(reason: Layer2Reason): string {
-  if (reason.rule !== "election") return describeLayer2Reason(reason)
+function summarizeLayer2(reason: Layer2AnnouncementReason): string {
+  if (reason.rule !== "election") return describeLayer2AnnouncementReason(reason)
   const names = reason.candidates.map(({ node }) => node)
   const [leader, ...standbys] = names.slice(0, maxCandidates)
   const more = names.length > maxCandidates ? " and others" : ""

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type HistoryEntry, parseHistoryEntry, entryMentionsAnyName } from "./entry.ts"
+import { type HistoryEntry, parseHistoryEntry, doesHistoryEntryMentionAny } from "./entry.ts"
 import {
   createReplayStartMarker,
   type RecordedDecisionInput,
   isRecordedDecisionInput,
-  isRecordedInputLine,
+  isRecordedDecisionInputLine,
 } from "./facts.ts"
 import type { HistoryMetrics, HistoryPage, HistoryQuery } from "./messages.ts"
 
@@ -78,7 +78,8 @@ export class HistoryBuffer {
     const laterThanMs =
       instanceId === this.#instanceId || after === undefined ? sinceMs : Math.max(sinceMs, Number(atMs))
     const isWanted = (line: string, at: number): boolean =>
-      at > laterThanMs && (isRecordedInputLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
+      at > laterThanMs &&
+      (isRecordedDecisionInputLine(line) ? facts : subjects.length === 0 || lineMentionsAny(line, subjects))
     const olderActive = [...this.#active.values()]
       .filter(({ position: at }) => at < this.#dropped && at >= from)
       .toSorted((a, b) => a.position - b.position)
@@ -97,7 +98,7 @@ export class HistoryBuffer {
   /** Returns the JSON lines that describe current state, such as ongoing announcements, oldest first. Omits decision inputs. */
   listActiveLines(): readonly string[] {
     const lines = [...this.#active.values()].toSorted((a, b) => a.position - b.position).map(({ line }) => line)
-    return lines.filter((line) => !isRecordedInputLine(line))
+    return lines.filter((line) => !isRecordedDecisionInputLine(line))
   }
 
   get counts(): Omit<HistoryMetrics, "lost"> {
@@ -111,7 +112,7 @@ export class HistoryBuffer {
   #drop(count: number): void {
     for (const line of this.#lines.splice(0, count)) {
       this.#characters -= line.length
-      if (isRecordedInputLine(line)) this.#facts--
+      if (isRecordedDecisionInputLine(line)) this.#facts--
     }
     this.#atMs.splice(0, count)
     this.#dropped += count
@@ -152,7 +153,7 @@ function parseLine(line: string): HistoryEntry | RecordedDecisionInput | undefin
 
 /** Returns true if the entry in a JSON line mentions one of the names. The substring test avoids parsing most lines. */
 const lineMentionsAny = (line: string, names: readonly string[]): boolean =>
-  names.some((name) => line.includes(name)) && entryMentionsAnyName(JSON.parse(line) as HistoryEntry, names)
+  names.some((name) => line.includes(name)) && doesHistoryEntryMentionAny(JSON.parse(line) as HistoryEntry, names)
 
 /**
  * Returns a key for the state that a history entry describes, such as `session router-1`. A later entry with the same key

@@ -128,6 +128,6 @@ const listMentionedNames = (entry: HistoryEntry): readonly string[] => [
 ]
 
 /** Returns true if the entry mentions one of these names. A Service also matches without its namespace. */
-export const entryMentionsAnyName = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
+export const doesHistoryEntryMentionAny = (entry: HistoryEntry, subjects: readonly string[]): boolean =>
   listMentionedNames(entry).some((name) => subjects.includes(name)) ||
   ("service" in entry && subjects.includes(entry.service.slice(entry.service.indexOf("/") + 1)))

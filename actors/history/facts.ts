@@ -1,4 +1,4 @@
-import { hashAddress } from "../../cluster/node-meta.ts"
+import { hashIpAddress } from "../../cluster/node-meta.ts"
 import { apiGroup } from "../../common/api-group.ts"
 import type { EndpointFacts, NodeFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
@@ -9,10 +9,10 @@ import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import { isEndpointReadyOrServing, isEndpointReady } from "../../decisions/announcement/endpoints.ts"
 import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import { emptySpreadPolicyAssignment } from "../../decisions/announcement/spread.ts"
-import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import { toTaggedJson } from "./json-value.ts"
-import type { AllocationInputs, PoolRequestRecord } from "./messages.ts"
-import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { AllocationInputs, RecordedPoolRequestAndResponse } from "./messages.ts"
+import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * A snapshot of one input of a decision, such as a node or a pool, which `troupe history replay` uses to repeat the decision. It
@@ -45,7 +45,7 @@ export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => 
 /**
  * Returns true if a JSON line is a `RecordedDecisionInput`. Text in a string value cannot match, because its quotes are escaped.
  */
-export const isRecordedInputLine = (line: string): boolean => line.includes('"type":"fact"')
+export const isRecordedDecisionInputLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
 export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisionInput =>
@@ -59,7 +59,7 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   Number.isFinite(value.atMs)
 
 /** The part of a speaker's `ClusterView` that is recorded as one history line. Nodes and pools are recorded separately. */
-export type RecordedClusterWideView = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
+export type RecordedClusterWideState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
 export interface RecordedServiceState {
@@ -76,8 +76,8 @@ export interface RecordedServiceState {
    * The controller's allocation requests to the address pools, with the responses. Absent in a speaker's history, and if the
    * decision made more than `maxExchanges` requests.
    */
-  readonly exchanges?: readonly PoolRequestRecord[]
-  readonly hints?: AllocationHints
+  readonly exchanges?: readonly RecordedPoolRequestAndResponse[]
+  readonly hints?: ExtraAllocationInputs
 }
 
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
@@ -90,13 +90,13 @@ const maxExchanges = 50
 export function* recordAnnouncementInputs(
   atMs: number,
   key: ServiceKey,
-  { service, endpoints, view, shared }: ElectionInput,
+  { service, endpoints, view, shared }: Layer2ElectionInput,
   before: ClusterView | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createRecordedDeletion(atMs, "everything")
+  if (before === undefined) yield createInputDeletionRecord(atMs, "everything")
   if (view !== before) {
     const { nodes, snapshot, hasFailoverRanks: _, election, ...others } = view
-    const speaker = omitUndefined<RecordedClusterWideView>({
+    const speaker = omitUndefined<RecordedClusterWideState>({
       ...others,
       election: election && withoutAddresses(election),
     })
@@ -104,14 +104,14 @@ export function* recordAnnouncementInputs(
     yield* recordChanges(atMs, "node", nodes, before?.nodes, trimNode)
     yield* recordChanges(atMs, "pool", snapshot.pools, before?.snapshot.pools, (pool) => pool)
   }
-  if (service === undefined) return yield createRecordedDeletion(atMs, `service ${key}`)
+  if (service === undefined) return yield createInputDeletionRecord(atMs, `service ${key}`)
   const ip = shared?.ips[0] ?? parseIp(service.ingress[0]?.ip ?? "")
   const { claims, spread } = view.election?.kind === "on" ? view.election : {}
   const known = omitUndefined<RecordedServiceState>({
     service: trimService(service),
     endpoints: endpoints && trimEndpoints(endpoints),
     shared,
-    claims: ip && claims?.get(hashAddress(ip)),
+    claims: ip && claims?.get(hashIpAddress(ip)),
     order: ip && spread?.orders.get(ip),
   })
   yield createFact(atMs, `service ${key}`, known)
@@ -126,7 +126,7 @@ export function* recordAllocationInputs(
   { service, pools, hints, exchanges }: AllocationInputs,
   before: ReadonlyMap<string, Pool> | undefined,
 ): Iterable<RecordedDecisionInput> {
-  if (before === undefined) yield createRecordedDeletion(atMs, "everything")
+  if (before === undefined) yield createInputDeletionRecord(atMs, "everything")
   if (pools !== before) yield* recordChanges(atMs, "pool", pools, before, (pool) => pool)
   const recorded = exchanges.length > maxExchanges ? undefined : exchanges
   const state = omitUndefined<RecordedServiceState>({ service: trimService(service), hints, exchanges: recorded })
@@ -134,7 +134,7 @@ export function* recordAllocationInputs(
 }
 
 /** Creates the history line that records the deletion of a decision input, such as `node alpha`. */
-export const createRecordedDeletion = (atMs: number, subject: string): RecordedDecisionInput => ({
+export const createInputDeletionRecord = (atMs: number, subject: string): RecordedDecisionInput => ({
   atMs,
   type: "fact",
   subject,
@@ -155,7 +155,7 @@ function* recordChanges<T>(
 ): Iterable<RecordedDecisionInput> {
   for (const [name, value] of now)
     if (before?.get(name) !== value) yield createFact(atMs, `${kind} ${name}`, trim(value))
-  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createRecordedDeletion(atMs, `${kind} ${name}`)
+  for (const name of before?.keys() ?? []) if (!now.has(name)) yield createInputDeletionRecord(atMs, `${kind} ${name}`)
 }
 
 /** Removes the per-address data from the inputs of the election policies. That data is recorded with each Service instead. */

@@ -14,7 +14,7 @@ import {
   recordAllocationInputs,
   recordAnnouncementInputs,
   type RecordedDecisionInput,
-  createRecordedDeletion,
+  createInputDeletionRecord,
 } from "./facts.ts"
 import type { HistoryCommand, HistoryPage, ReadHistoryRequest } from "./messages.ts"
 import { buildBfdHistoryEntries, buildBgpSessionHistoryEntries } from "./sessions.ts"
@@ -43,10 +43,10 @@ export interface HistoryFiles {
  * The mailbox limits of the history actor. They allow for a starting speaker that announces thousands of Services at
  * once.
  */
-export const historyMailbox = { capacity: 20_000, overflow: "drop-oldest" } as const
+export const historyActorMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
-export const historyRef: ActorRef<HistoryCommand> = createActorRef("/history")
+export const historyActorRef: ActorRef<HistoryCommand> = createActorRef("/history")
 
 /**
  * Supervises the child actor that stores the history, and forwards messages to it. The child is restarted without limit, so that
@@ -59,7 +59,8 @@ export const historyActor: Actor<HistoryConfig, ActorRef<HistoryCommand>, Histor
     intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 5_000 },
     backoff: { minMs: 100, maxMs: 10_000, jitter: 0.2 },
   },
-  start: (config, context) => context.spawn({ id: "entries", actor: entriesActor, config, mailbox: historyMailbox }),
+  start: (config, context) =>
+    context.spawn({ id: "entries", actor: entriesActor, config, mailbox: historyActorMailboxLimits }),
   receive(entries, message, context) {
     context.send(entries, message)
     return entries
@@ -112,7 +113,7 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
         const { atMs, service, ips } = message
         const reasons = "the Service was deleted or changed its load-balancer class"
         const entry = { atMs, type: "address-released", service, ips, reasons } as const
-        return write(state, [createRecordedDeletion(atMs, `service ${service}`), entry], context)
+        return write(state, [createInputDeletionRecord(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message

@@ -1,15 +1,19 @@
-import { describeFailureCause } from "../../cluster/liveness/silence.ts"
+import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 
 /** Converts an event of the layer 2 thread to a history entry. Returns undefined for events that the history does not record. */
-export function buildLayer2HistoryEntry({ atMs, interface: name, event }: Layer2Event): HistoryEntry | undefined {
+export function buildLayer2HistoryEntry({
+  atMs,
+  interface: name,
+  event,
+}: Layer2OwnershipEvent): HistoryEntry | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
-      const reason = `${describeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
+      const reason = `${describeNodeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
       return { atMs, type: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
     }
     case "yielded":

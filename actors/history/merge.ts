@@ -5,7 +5,7 @@ import type { DebugHistoryResponse } from "./messages.ts"
 export type HistoryEntryWithSource = HistoryEntry & Pick<DebugHistoryResponse, "component"> & { readonly by: string }
 
 /** One daemon's history, with the request times that are needed to estimate its clock offset. */
-export interface FetchedHistory {
+export interface FetchedDaemonHistory {
   readonly history: Pick<DebugHistoryResponse, "component" | "name" | "nowMs" | "entries">
   /** When the request was sent and the response received, in Unix milliseconds on the client's clock. */
   readonly requestedAtMs: number
@@ -16,7 +16,7 @@ export interface FetchedHistory {
  * Merges the histories of several processes, oldest first. Corrects clock offsets to the client's clock, and sorts each
  * takeover before the hand-over that it caused.
  */
-export function mergeHistories(histories: readonly FetchedHistory[]): readonly HistoryEntryWithSource[] {
+export function mergeHistories(histories: readonly FetchedDaemonHistory[]): readonly HistoryEntryWithSource[] {
   const entries = histories.flatMap(({ history, ...timing }) => {
     const aheadMs = estimateClockOffsetMs(history.nowMs, timing)
     const { component, name: by } = history
@@ -32,7 +32,7 @@ export function mergeHistories(histories: readonly FetchedHistory[]): readonly H
  */
 function estimateClockOffsetMs(
   nowMs: number,
-  { requestedAtMs, receivedAtMs }: Pick<FetchedHistory, "requestedAtMs" | "receivedAtMs">,
+  { requestedAtMs, receivedAtMs }: Pick<FetchedDaemonHistory, "requestedAtMs" | "receivedAtMs">,
 ): number {
   if (nowMs >= requestedAtMs && nowMs <= receivedAtMs) return 0
   return Math.round(nowMs - (requestedAtMs + receivedAtMs) / 2)

@@ -6,13 +6,13 @@ import type { AllocationRequest, PoolAllocationResponse } from "../../decisions/
 import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncement } from "../../decisions/announcement/transition.ts"
-import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import type { BfdReport } from "../bfd/messages.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { BgpReport } from "../session/messages.ts"
 import type { HistoryEntry } from "./entry.ts"
 import type { AllocationReason } from "../../decisions/allocation/reasons.ts"
-import type { AllocationHints } from "../../decisions/allocation/reservations.ts"
+import type { ExtraAllocationInputs } from "../../decisions/allocation/reservations.ts"
 
 /**
  * Messages to the history actor. Senders pass raw data and do not wait for a reply. The history actor formats the data, so a
@@ -28,7 +28,7 @@ export type HistoryCommand =
       readonly ips: readonly string[]
     }
   | AnnouncementChangedMessage
-  | Layer2Event
+  | Layer2OwnershipEvent
   | BgpReport
   | BfdReport
   /** A new Troupe configuration was validated, and was either activated or rejected. */
@@ -59,13 +59,13 @@ export interface AllocationDecidedMessage {
 export interface AllocationInputs {
   readonly service: ServiceFacts
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: AllocationHints
+  readonly hints: ExtraAllocationInputs
   /** The allocation requests that the decision sent to the address pools, with the responses, in order. */
-  readonly exchanges: readonly PoolRequestRecord[]
+  readonly exchanges: readonly RecordedPoolRequestAndResponse[]
 }
 
 /** A request to a pool, with its response. */
-export interface PoolRequestRecord {
+export interface RecordedPoolRequestAndResponse {
   readonly request: AllocationRequest
   readonly response: PoolAllocationResponse
 }
@@ -78,7 +78,7 @@ export interface AnnouncementChangedMessage {
   readonly before: ServiceAnnouncement | undefined
   readonly after: ServiceAnnouncement | undefined
   readonly verdict: AnnouncementVerdict
-  readonly inputs: ElectionInput
+  readonly inputs: Layer2ElectionInput
 }
 
 /** Requests a `HistoryPage`. */

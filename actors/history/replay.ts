@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { hashAddress } from "../../cluster/node-meta.ts"
+import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { NodeFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -11,7 +11,7 @@ import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import type { ClusterView } from "../../decisions/announcement/cluster-view.ts"
 import type { ElectionPolicyInputs } from "../../decisions/announcement/policies.ts"
 import { decideServiceAnnouncement } from "../../decisions/announcement/service.ts"
-import type { ElectionInput } from "../../decisions/announcement/shortlist.ts"
+import type { Layer2ElectionInput } from "../../decisions/announcement/shortlist.ts"
 import {
   type AnnouncementProtocol,
   listAnnouncedAddresses,
@@ -20,17 +20,17 @@ import {
 import { buildAllocationHistoryEntry } from "./addresses.ts"
 import { buildAnnouncementHistoryEntry, describeAnnouncementReasons } from "./announcements.ts"
 import type { HistoryEntry } from "./entry.ts"
-import type { RecordedDecisionInput, RecordedServiceState, RecordedClusterWideView } from "./facts.ts"
+import type { RecordedDecisionInput, RecordedServiceState, RecordedClusterWideState } from "./facts.ts"
 import { fromTaggedJson, toTaggedJson } from "./json-value.ts"
-import type { PoolRequestRecord } from "./messages.ts"
+import type { RecordedPoolRequestAndResponse } from "./messages.ts"
 
 /** The result of repeating a process's decisions with this version, from the recorded inputs. */
-export interface ReplayResult {
+export interface DecisionReplayResult {
   /** The node of the speaker whose decisions were replayed. Absent for a controller, or if there are no decisions. */
   readonly nodeName?: string
   /** The number of decisions whose replay gave the recorded result. */
   readonly same: number
-  readonly differences: readonly ReplayDifference[]
+  readonly differences: readonly DecisionReplayDifference[]
   /** The number of decisions that could not be replayed because their inputs are missing. */
   readonly unknown: number
 }
@@ -39,7 +39,7 @@ export interface ReplayResult {
  * A recorded decision whose replay gave a different result. `was` is the recorded result, and `now` is the new one. If the replay
  * made a pool request that has no recorded response, `now` is that request.
  */
-export interface ReplayDifference {
+export interface DecisionReplayDifference {
   readonly was: Decision
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
@@ -60,9 +60,9 @@ const isDecision = (entry: HistoryEntry | RecordedDecisionInput): entry is Decis
  * Replays the allocation and announcement decisions in one daemon's history. The history must be sorted oldest first.
  * @throws {TypeError} if a recorded input is malformed.
  */
-export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecisionInput)[]): ReplayResult {
+export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecisionInput)[]): DecisionReplayResult {
   const facts = new FactStore()
-  const differences: ReplayDifference[] = []
+  const differences: DecisionReplayDifference[] = []
   let [same, unknown] = [0, 0]
   for (const entry of recorded) {
     if (entry.type === "fact") facts.add(entry)
@@ -80,7 +80,7 @@ export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecis
  * Returns true if a replay gave the recorded result. Ignores the reason text, whose wording may differ between
  * versions.
  */
-const isSame = (was: Decision, now: ReplayDifference["now"]): boolean =>
+const isSame = (was: Decision, now: DecisionReplayDifference["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reasons: "", overwrittenBy: "" }, { ...now, reasons: "", overwrittenBy: "" })
 
@@ -108,7 +108,7 @@ function replayAnnouncement(
 function replayAllocation(
   entry: Extract<Decision, { readonly type: `address-${string}` }>,
   facts: FactStore,
-): ReplayDifference["now"] | undefined {
+): DecisionReplayDifference["now"] | undefined {
   const { atMs, service: key } = entry
   const inputs = facts.getService(key)
   if (inputs === undefined) return undefined
@@ -131,7 +131,7 @@ function replayAllocation(
  */
 function runWithRecordedResponses(
   steps: ReturnType<typeof reconcileAllocation>,
-  exchanges: readonly PoolRequestRecord[],
+  exchanges: readonly RecordedPoolRequestAndResponse[],
 ): AllocationVerdict | AllocationRequest {
   let step = steps.next()
   for (const { request, response } of exchanges) {
@@ -169,7 +169,7 @@ class FactStore {
     return new Map([...this.#listFacts<Pool>("pool")].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  getElectionInput(key: ServiceKey): ElectionInput | undefined {
+  getElectionInput(key: ServiceKey): Layer2ElectionInput | undefined {
     const facts = this.getService(key)
     const speaker = this.#speaker
     if (facts === undefined || speaker === undefined) return undefined
@@ -186,14 +186,14 @@ class FactStore {
     if (election?.kind !== "on" || ip === undefined) return { service, endpoints, shared, view }
     const own: ElectionPolicyInputs = {
       ...election,
-      claims: new Map(claims && [[hashAddress(ip), claims]]),
+      claims: new Map(claims && [[hashIpAddress(ip), claims]]),
       spread: { ...election.spread, orders: new Map(order && [[ip, order]]) },
     }
     return { service, endpoints, shared, view: { ...view, election: own } }
   }
 
-  get #speaker(): RecordedClusterWideView | undefined {
-    return this.#facts.get("speaker") as RecordedClusterWideView | undefined
+  get #speaker(): RecordedClusterWideState | undefined {
+    return this.#facts.get("speaker") as RecordedClusterWideState | undefined
   }
 
   *#listFacts<T>(kind: "node" | "pool"): Iterable<[string, T]> {

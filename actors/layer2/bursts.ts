@@ -4,7 +4,7 @@ import type { Ip } from "../../protocols/ip.ts"
  * The schedule of gratuitous ARP and NDP announcements on an interface. As in MetalLB, a new address gets a burst at 0,
  * 1.1, 2.2, 3.3 and 4.4 seconds, in case frames are lost.
  */
-export type AnnouncementBursts = ReadonlyMap<Ip, Burst>
+export type GratuitousAnnouncementSchedule = ReadonlyMap<Ip, Burst>
 interface Burst {
   readonly left: number
   readonly dueMs: number
@@ -19,11 +19,11 @@ const batchSize = 64
 
 /** Schedules repeated gratuitous announcements for newly announced addresses, and cancels them for withdrawn addresses. */
 export function updateAnnouncementBursts(
-  bursts: AnnouncementBursts,
+  bursts: GratuitousAnnouncementSchedule,
   oldAddresses: ReadonlySet<Ip>,
   newAddresses: ReadonlySet<Ip>,
   nowMs: number,
-): AnnouncementBursts {
+): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
   for (const ip of oldAddresses) if (!newAddresses.has(ip)) next.delete(ip)
   for (const ip of newAddresses) if (!oldAddresses.has(ip)) next.set(ip, { left: burstsPerAddress, dueMs: nowMs })
@@ -35,17 +35,20 @@ export function updateAnnouncementBursts(
  * announcement shorter than for a new address, and has a lower priority.
  */
 export function restartAnnouncementBursts(
-  bursts: AnnouncementBursts,
+  bursts: GratuitousAnnouncementSchedule,
   ips: readonly Ip[],
   nowMs: number,
-): AnnouncementBursts {
+): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: Math.max(burstsPerAddress - 1, bursts.get(ip)?.left ?? 0), dueMs: nowMs })
   return next
 }
 
 /** Queues one immediate gratuitous announcement for each address. Announcements that are already scheduled do not change. */
-export function queueGratuitousAnnouncements(bursts: AnnouncementBursts, ips: readonly Ip[]): AnnouncementBursts {
+export function queueGratuitousAnnouncements(
+  bursts: GratuitousAnnouncementSchedule,
+  ips: readonly Ip[],
+): GratuitousAnnouncementSchedule {
   const next = new Map(bursts)
   for (const ip of ips) next.set(ip, { left: 0, dueMs: Infinity, ...bursts.get(ip), hasExtra: true })
   return next
@@ -56,11 +59,11 @@ export function queueGratuitousAnnouncements(bursts: AnnouncementBursts, ips: re
  * `trySend` returns false. If `repeatMs` is set, addresses are announced at that interval after their initial burst.
  */
 export function takeDueAnnouncements(
-  bursts: AnnouncementBursts,
+  bursts: GratuitousAnnouncementSchedule,
   nowMs: number,
   repeatMs?: number,
   trySend: (ip: Ip) => boolean = () => true,
-): { readonly due: readonly Ip[]; readonly bursts: AnnouncementBursts; readonly isLimited: boolean } {
+): { readonly due: readonly Ip[]; readonly bursts: GratuitousAnnouncementSchedule; readonly isLimited: boolean } {
   const due: Ip[] = []
   const next = new Map(bursts)
   for (const isFirst of [true, false]) {
@@ -81,7 +84,7 @@ export function takeDueAnnouncements(
 }
 
 /** Returns the time until the next announcement, or undefined if none is scheduled. */
-export function getNextAnnouncementDelayMs(bursts: AnnouncementBursts, nowMs: number): number | undefined {
+export function getNextAnnouncementDelayMs(bursts: GratuitousAnnouncementSchedule, nowMs: number): number | undefined {
   if (bursts.size === 0) return undefined
   let firstMs = Number.POSITIVE_INFINITY
   for (const { dueMs, hasExtra } of bursts.values()) firstMs = Math.min(firstMs, hasExtra === true ? nowMs : dueMs)

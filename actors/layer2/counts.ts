@@ -1,4 +1,4 @@
-import { drainSet } from "../../common/collections.ts"
+import { takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import {
@@ -16,7 +16,7 @@ export interface ArpNdpFrameCounts {
   readonly gratuitousSent: ReadonlyMap<Ip, number>
   readonly dropped: ReadonlyMap<string, number>
   /** The probes that other speakers sent for `troupe diagnose`, by address and sender, newest last. */
-  readonly inquiries: ReadonlyMap<string, DiagnosticProbeCounts>
+  readonly inquiries: ReadonlyMap<string, DiagnosticArpNdpProbeCounts>
   readonly requesters: ArpNdpRequestersByAddress
 }
 export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "inquiries" | "requesters">
@@ -25,7 +25,7 @@ export type ArpNdpCounterName = Exclude<keyof ArpNdpFrameCounts, "dropped" | "in
  * The probes that one speaker has sent for `troupe diagnose`. An ARP probe has no sender address (RFC 5227 §2.1.1); an
  * NDP probe has a nonce (RFC 3971 §5.3.2).
  */
-export interface DiagnosticProbeCounts {
+export interface DiagnosticArpNdpProbeCounts {
   readonly ip: Ip
   readonly mac: string
   readonly interface: string
@@ -56,7 +56,7 @@ export class ArpNdpFrameCounter {
   }
 
   /** Counts an ARP or NDP probe that another speaker sent for `troupe diagnose`. */
-  addProbe(request: DiagnosticProbeCounts): void {
+  addProbe(request: DiagnosticArpNdpProbeCounts): void {
     const { inquiries } = this.#counts
     if (inquiries.size === 0) this.#onFirstCount(true)
     countProbes(inquiries, request)
@@ -154,7 +154,7 @@ export class ArpNdpFrameTotals {
    */
   report(scope: "all" | "changes"): Pick<Layer2Report, ArpNdpCounterName | "dropped" | "isPartial"> {
     const totals = this.#counts
-    const changed = scope === "changes" ? drainSet(this.#changed) : []
+    const changed = scope === "changes" ? takeAllFromSet(this.#changed) : []
     const isPartial = scope === "changes" && counters.some((counter) => totals[counter].size > maxFullReport)
     const toRecord = (counts: ReadonlyMap<Ip, number>): Record<string, number> =>
       Object.fromEntries(isPartial ? changed.map((ip) => [ip, counts.get(ip) ?? 0] as const) : counts)
@@ -194,7 +194,7 @@ function createCounts() {
     responsesSent: createCounter(),
     gratuitousSent: createCounter(),
     dropped: new Map<string, number>(),
-    inquiries: new Map<string, DiagnosticProbeCounts>(),
+    inquiries: new Map<string, DiagnosticArpNdpProbeCounts>(),
     requesters: new Map<Ip, ArpNdpRequester[]>(),
   }
 }
@@ -203,7 +203,7 @@ function createCounts() {
  * Adds `more` to the probe counts. The oldest sender is evicted at the size limit, because a host can use a new MAC for each
  * probe.
  */
-function countProbes(counts: Map<string, DiagnosticProbeCounts>, more: DiagnosticProbeCounts): void {
+function countProbes(counts: Map<string, DiagnosticArpNdpProbeCounts>, more: DiagnosticArpNdpProbeCounts): void {
   const key = `${more.ip} ${more.mac} ${more.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)

@@ -14,7 +14,7 @@ export interface PendingAddressHandOver {
 const maxWaiters = 16
 
 /** Adds an actor that waits until `interfaces` have finished their hand-overs. */
-export const addHandOverWaiter = (
+export const addAddressHandOverWaiter = (
   handOver: PendingAddressHandOver | undefined,
   waiter: ActorRef<AddressHandOverReply>,
   interfaces: Iterable<string>,

@@ -16,7 +16,7 @@ import {
 import {
   queueGratuitousAnnouncements,
   restartAnnouncementBursts,
-  type AnnouncementBursts,
+  type GratuitousAnnouncementSchedule,
   updateAnnouncementBursts,
   getNextAnnouncementDelayMs,
   takeDueAnnouncements,
@@ -110,7 +110,7 @@ export interface InterfaceActorState {
   readonly responders: Readonly<Partial<Record<NeighborProtocol, ArpNdpResponder>>>
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
-  readonly bursts: AnnouncementBursts
+  readonly bursts: GratuitousAnnouncementSchedule
   /**
    * Set while this interface hands its addresses over to other nodes. The value is the interface name for the reply to the
    * parent actor.

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { memoize } from "../../common/collections.ts"
-import { emptyLivenessCounts } from "../../cluster/liveness/state.ts"
+import { emptyFailureDetectionCounts } from "../../cluster/liveness/state.ts"
 import type { GossipKeys } from "../../cluster/messages.ts"
 import { deriveHeartbeatKeys } from "../../protocols/heartbeat/frame.ts"
 import { areBytesEqual } from "../../protocols/ethernet/mac.ts"
@@ -11,7 +11,7 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { CancelFunction } from "../../supervision/environment.ts"
 import { listArpNdpRequesters } from "./requesters.ts"
 import { emptyArpNdpFrameCounts, ArpNdpFrameTotals } from "./counts.ts"
-import { notifyWaitersIfHandedOver, addHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
+import { notifyWaitersIfHandedOver, addAddressHandOverWaiter, finishInterfaceHandOver } from "./handing-over.ts"
 import {
   layer2InterfaceActor,
   type InterfaceActorMessage,
@@ -20,25 +20,25 @@ import {
 } from "./interface.ts"
 import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "./messages.ts"
 import {
-  summarizeLinks,
-  listAnsweringMacs,
+  summarizeLayer2Interfaces,
+  listLayer2InterfaceMacs,
   formatLinkMac,
   mapInterfaceMasters,
   mergeMonitoredNodes,
   buildLayer2Report,
-  withMonitoredNodes,
+  updateMonitoredNodesByInterface,
 } from "./report.ts"
 import { SharedLayer2Resources } from "./node-resources.ts"
 import {
   compileInterfacePattern,
   type InterfacePatternField,
-  decideInterfaceProtocols,
+  decideInterfaceArpNdpSupport,
   type InterfaceNamePattern,
 } from "./selection.ts"
 import { countArpNdpRequests } from "./request-counts.ts"
-import type { AnsweringInterface, Layer2State } from "./state.ts"
+import type { ArpNdpInterface, Layer2State } from "./state.ts"
 import type { LivenessActorReport } from "./watch.ts"
-import { sumLivenessCounts } from "./overrides.ts"
+import { sumFailureDetectionCounts } from "./overrides.ts"
 
 /** Configuration of the layer 2 thread. It must survive structured cloning. */
 export interface Layer2Config {
@@ -103,7 +103,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
     context.send(context.self, { kind: "scan" })
     const table: Layer2State["table"] = new DesiredStateReplica()
     return {
-      useOf: memoize((link) => decideInterfaceProtocols(link, exclude).decision),
+      useOf: memoize((link) => decideInterfaceArpNdpSupport(link, exclude).decision),
       resources: new SharedLayer2Resources(context.environment.clock, config.maxPacketsPerSecond),
       settingsOf: compileInterfaceSettings(config),
       stopWatching: watchLinks(context),
@@ -120,7 +120,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       macs: [],
       scannedMs: Number.NEGATIVE_INFINITY,
       totals: new ArpNdpFrameTotals(table.entries),
-      livenessTotals: emptyLivenessCounts,
+      livenessTotals: emptyFailureDetectionCounts,
       watchReports: new Map(),
       reportedMs: Number.NEGATIVE_INFINITY,
       subscribers: [],
@@ -154,7 +154,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       case "await-hand-over": {
         const { answering } = state
         for (const [name, { child }] of answering) context.send(child, { kind: "await-hand-over", name })
-        const handingOver = addHandOverWaiter(state.handingOver, message.replyTo, answering.keys())
+        const handingOver = addAddressHandOverWaiter(state.handingOver, message.replyTo, answering.keys())
         return { ...state, handingOver: notifyWaitersIfHandedOver(handingOver, context) }
       }
       case "get-request-counts": {
@@ -181,7 +181,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })
         return scheduleReport(
-          { ...state, watchReports, livenessTotals: sumLivenessCounts(state.livenessTotals, message.counts) },
+          { ...state, watchReports, livenessTotals: sumFailureDetectionCounts(state.livenessTotals, message.counts) },
           context,
         )
       }
@@ -191,7 +191,10 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
       case "subscribe-events":
         return { ...state, eventSubscriber: message.to }
       case "interface-nodes": {
-        return publishNodes({ ...state, monitoredNodes: withMonitoredNodes(state.monitoredNodes, message) }, context)
+        return publishNodes(
+          { ...state, monitoredNodes: updateMonitoredNodesByInterface(state.monitoredNodes, message) },
+          context,
+        )
       }
       case "subscribe-nodes":
         return publishNodes({ ...state, nodeWatch: message.to }, context)
@@ -307,7 +310,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
     state.watching.delete(name)
   }
   const watchReports = new Map([...state.watchReports].filter(([name]) => names.has(name)))
-  const answering = new Map<string, AnsweringInterface>()
+  const answering = new Map<string, ArpNdpInterface>()
   for (const { link, use } of wanted) {
     const child = state.answering.get(link.name)?.child ?? spawn(state, link.name, context)
     answering.set(link.name, { child, link, arp: use.arp, ndp: use.ndp })
@@ -319,7 +322,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   const interfaceNames = [...state.answering.keys()]
     .filter((name) => !names.has(name))
     .reduce(finishInterfaceHandOver, state.handingOver)
-  const macs = listAnsweringMacs(answering)
+  const macs = listLayer2InterfaceMacs(answering)
   const next = {
     ...state,
     scannedMs,
@@ -338,7 +341,7 @@ function scan(state: Layer2State, mode: "changes-only" | "resync", context: Self
   for (const [name, now] of answering) {
     if (mode === "resync" || !isSameUse(state.answering.get(name), now)) updateInterface(next, name, [], context)
   }
-  const same = isDeepStrictEqual(summarizeLinks(next), summarizeLinks(state))
+  const same = isDeepStrictEqual(summarizeLayer2Interfaces(next), summarizeLayer2Interfaces(state))
   // Elections depend on the state of the interfaces, so a change is reported at once.
   return same ? next : report(next, context)
 }
@@ -362,7 +365,7 @@ function spawn(
   })
 }
 
-function isSameUse(before: AnsweringInterface | undefined, now: AnsweringInterface): boolean {
+function isSameUse(before: ArpNdpInterface | undefined, now: ArpNdpInterface): boolean {
   if (before === undefined) return false
   const { link, arp, ndp } = before
   if (link === now.link) return true

@@ -1,9 +1,9 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type {
   LivenessEvent,
-  LivenessCounts,
+  FailureDetectionCounts,
   SegmentGossipMember,
-  MonitoredNodes,
+  HeartbeatMonitoredNodes,
 } from "../../cluster/liveness/state.ts"
 import type { NodeMetaSubnets } from "../../cluster/node-meta.ts"
 import type { GossipKeySubscription } from "../../cluster/messages.ts"
@@ -18,7 +18,7 @@ export type Layer2Command =
   | Layer2AddressTableUpdate
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<Layer2Report> }
   /** Subscribes to events about changes of address ownership and about address conflicts. Replaces the previous subscriber. */
-  | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2Event> }
+  | { readonly kind: "subscribe-events"; readonly to: ActorRef<Layer2OwnershipEvent> }
   /** Subscribes to the state of the monitored nodes. Replaces the previous subscriber. */
   | { readonly kind: "subscribe-nodes"; readonly to: ActorRef<MonitoredNodesReport> }
   /**
@@ -41,7 +41,7 @@ export type Layer2Command =
  */
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
-  readonly update: DesiredStateUpdate<Layer2TableSettings, Ip, Layer2AddressRole>
+  readonly update: DesiredStateUpdate<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. Set only after a
    * restart.
@@ -50,7 +50,7 @@ export interface Layer2AddressTableUpdate {
 }
 
 /** The layer 2 settings that apply to all announced addresses. */
-export interface Layer2TableSettings {
+export interface GlobalLayer2Settings {
   readonly livenessConfig?: Layer2LivenessConfig
 }
 
@@ -148,7 +148,7 @@ export interface Layer2Report {
 
 /** The state of failure detection on all interfaces. */
 export interface Layer2LivenessReport {
-  readonly counts: LivenessCounts
+  readonly counts: FailureDetectionCounts
   /** The state of heartbeats on each interface. Interfaces without other speakers are left out. */
   readonly heartbeats?: Readonly<Record<string, HeartbeatStatus>>
   /** Addresses that this node has taken over from a failed leader. */
@@ -165,12 +165,12 @@ export interface Layer2LivenessReport {
 }
 
 /** The monitored nodes that answer heartbeats on any interface, and those that have stopped. */
-export interface MonitoredNodesReport extends MonitoredNodes {
+export interface MonitoredNodesReport extends HeartbeatMonitoredNodes {
   readonly kind: "monitored-nodes"
 }
 
 /** A change of an address's owner, or a conflict over an address, as observed on one interface. */
-export interface Layer2Event {
+export interface Layer2OwnershipEvent {
   readonly kind: "layer2-event"
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number

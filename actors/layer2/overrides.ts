@@ -1,11 +1,14 @@
-import type { ElectionOverrides, LivenessCounts } from "../../cluster/liveness/state.ts"
+import type { ElectionOverrides, FailureDetectionCounts } from "../../cluster/liveness/state.ts"
 import { nodeFailureCauses } from "../../protocols/heartbeat/message.ts"
 
 /** No exceptions to the election result: this node has neither taken over nor given up any address. */
 export const noElectionOverrides: ElectionOverrides = { taken: new Set(), yielded: new Set() }
 
 /** Adds two sets of failure detection counters. */
-export function sumLivenessCounts(a: LivenessCounts, { takeovers: added, ...b }: LivenessCounts): LivenessCounts {
+export function sumFailureDetectionCounts(
+  a: FailureDetectionCounts,
+  { takeovers: added, ...b }: FailureDetectionCounts,
+): FailureDetectionCounts {
   const sum = { ...a, takeovers: { ...a.takeovers } }
   for (const cause of nodeFailureCauses)
     if (added[cause] !== undefined) sum.takeovers[cause] = (a.takeovers[cause] ?? 0) + added[cause]

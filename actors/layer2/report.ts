@@ -5,7 +5,7 @@ import { formatMac } from "../../protocols/ethernet/mac.ts"
 import type { MonitoredNodesReport, Layer2Report } from "./messages.ts"
 import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Layer2State } from "./state.ts"
-import { collectSubnets, getLinkSubnets } from "./subnets.ts"
+import { collectInterfaceSubnets, getLinkSubnets } from "./subnets.ts"
 import type { InterfaceMonitoredNodesReport } from "./watch.ts"
 
 /** Returns the formatted MAC of an interface. Cached, because each scan needs it. */
@@ -15,14 +15,14 @@ export const formatLinkMac = memoize(({ mac }: NetworkInterface) => formatMac(ma
  * Returns the MACs of the answering interfaces, those with a subnet first, then by interface index. The order matters
  * because the gossip metadata holds only 16.
  */
-export function listAnsweringMacs(answering: Layer2State["answering"]): readonly string[] {
+export function listLayer2InterfaceMacs(answering: Layer2State["answering"]): readonly string[] {
   const links = Array.from(answering.values(), ({ link }) => link).sort((a, b) => a.index - b.index)
   const addressed = links.filter((link) => getLinkSubnets(link).length > 0)
   return [...new Set([...addressed, ...links].map(formatLinkMac))]
 }
 
 /** Returns the fields of a `Layer2Report` that describe this node's network interfaces. Elections depend on these fields. */
-export const summarizeLinks = (
+export const summarizeLayer2Interfaces = (
   state: Layer2State,
 ): Pick<Layer2Report, "interfaces" | "masters" | "macs" | "subnets" | "down"> =>
   omitUndefined({
@@ -30,14 +30,16 @@ export const summarizeLinks = (
     masters: state.masters.size > 0 ? state.masters : undefined,
     macs: state.macs,
     down: state.down.length > 0 ? describeDownLinks(state) : undefined,
-    subnets: collectSubnets(state.answering.values().map(({ link }) => link)),
+    subnets: collectInterfaceSubnets(state.answering.values().map(({ link }) => link)),
   })
 
 function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2Report["down"]> {
-  const up = new Set(collectSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix))
+  const up = new Set(
+    collectInterfaceSubnets(answering.values().map(({ link }) => link)).list.map(({ prefix }) => prefix),
+  )
   return {
     interfaces: down.map(({ name }) => name),
-    subnets: collectSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
+    subnets: collectInterfaceSubnets(down).list.filter(({ prefix }) => !up.has(prefix)),
   }
 }
 
@@ -45,7 +47,7 @@ function describeDownLinks({ down, answering }: Layer2State): NonNullable<Layer2
  * Returns the map of monitored nodes, updated with the report from one interface. An interface that monitors no nodes is
  * removed from the map, because Pod interfaces come and go.
  */
-export function withMonitoredNodes(
+export function updateMonitoredNodesByInterface(
   nodesByInterface: Layer2State["monitoredNodes"],
   { name, nodes }: InterfaceMonitoredNodesReport,
 ): Layer2State["monitoredNodes"] {
@@ -71,7 +73,7 @@ export function buildLayer2Report(state: Layer2State, scope: "all" | "changes"):
   const silentLeaders = findUnreachableAddresses(watchReports)
   return {
     kind: "layer2-report",
-    ...summarizeLinks(state),
+    ...summarizeLayer2Interfaces(state),
     ...totals.report(scope),
     ...(livenessConfig === undefined
       ? {}

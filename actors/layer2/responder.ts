@@ -1,4 +1,4 @@
-import { NamesByKeyIndex, drainSet } from "../../common/collections.ts"
+import { ObjectNamesByKeyIndex, takeAllFromSet } from "../../common/collections.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildGratuitousArpFrames } from "../../protocols/arp/gratuitous.ts"
 import { respondToArp } from "../../protocols/arp/respond.ts"
@@ -82,7 +82,7 @@ export class ArpNdpResponder {
   readonly #protocol: (typeof protocols)[NeighborProtocol]
   readonly #setup: ArpNdpResponderOptions
   /** The addresses that need each solicited-node group. */
-  readonly #listeners = new NamesByKeyIndex<Ip>()
+  readonly #listeners = new ObjectNamesByKeyIndex<Ip>()
   readonly #failedGroups = new Set<Ip>()
   #socket: PacketSocket | undefined
   #errorLoggedMs = Number.NEGATIVE_INFINITY
@@ -139,7 +139,7 @@ export class ArpNdpResponder {
 
   /** Tries again to join the multicast groups that could not be joined earlier. */
   retryGroups(): void {
-    for (const group of drainSet(this.#failedGroups)) this.#join(group)
+    for (const group of takeAllFromSet(this.#failedGroups)) this.#join(group)
   }
 
   #join(group: Ip): void {

@@ -5,7 +5,7 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 import type { Verdict } from "../../decisions/verdict.ts"
 
 /** The protocols that this node answers on one interface. */
-export interface InterfaceProtocols {
+export interface InterfaceArpNdpSupport {
   /** False if the configuration excludes the interface. This node then treats it as if it did not exist. */
   readonly isPresent: boolean
   readonly arp: boolean
@@ -28,10 +28,10 @@ const silent = { isPresent: true, arp: false, ndp: false }
  * Decides whether an interface answers ARP and NDP, by MetalLB's rules and in their order. An interface needs no IPv4
  * address to answer ARP (VLAN interfaces without addresses work); for NDP it needs a usable IPv6 link-local address.
  */
-export function decideInterfaceProtocols(
+export function decideInterfaceArpNdpSupport(
   link: NetworkInterface,
   exclude: InterfaceNamePattern | undefined,
-): Verdict<InterfaceProtocols, InterfaceSkipReason> {
+): Verdict<InterfaceArpNdpSupport, InterfaceSkipReason> {
   if (exclude?.test(link.name) === true) {
     return { decision: { ...silent, isPresent: false }, reasons: [{ rule: "excluded", pattern: exclude.source }] }
   }

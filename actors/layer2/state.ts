@@ -1,4 +1,4 @@
-import type { LivenessCounts, MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { FailureDetectionCounts, HeartbeatMonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
@@ -8,18 +8,18 @@ import type { PendingAddressHandOver } from "./handing-over.ts"
 import type { InterfaceActorMessage, InterfaceAnnouncementSettings } from "./interface.ts"
 import type {
   Layer2AddressRole,
-  Layer2Event,
-  Layer2TableSettings,
+  Layer2OwnershipEvent,
+  GlobalLayer2Settings,
   MonitoredNodesReport,
   Layer2Report,
   Layer2LivenessConfig,
 } from "./messages.ts"
-import type { InterfaceProtocols } from "./selection.ts"
+import type { InterfaceArpNdpSupport } from "./selection.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
-import type { LivenessCountsReport } from "./watch.ts"
+import type { FailureDetectionReport } from "./watch.ts"
 
 /** An interface that answers ARP or NDP, and its actor. */
-export interface AnsweringInterface {
+export interface ArpNdpInterface {
   readonly child: ActorRef<InterfaceActorMessage>
   readonly link: NetworkInterface
   readonly arp: boolean
@@ -28,11 +28,11 @@ export interface AnsweringInterface {
 
 /** The state of the root actor of the layer 2 thread. */
 export interface Layer2State {
-  readonly useOf: (link: NetworkInterface) => InterfaceProtocols
+  readonly useOf: (link: NetworkInterface) => InterfaceArpNdpSupport
   readonly resources: SharedLayer2Resources
   readonly settingsOf: (name: string) => InterfaceAnnouncementSettings
   readonly stopWatching: CancelFunction | undefined
-  readonly table: DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>
+  readonly table: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /**
    * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. They are kept until
    * the next election results arrive.
@@ -51,19 +51,19 @@ export interface Layer2State {
   readonly down: readonly NetworkInterface[]
   readonly present: readonly string[]
   readonly masters: ReadonlyMap<string, string>
-  readonly answering: ReadonlyMap<string, AnsweringInterface>
-  /** The MAC addresses of the interfaces that answer ARP or NDP. `listAnsweringMacs` defines the order. */
+  readonly answering: ReadonlyMap<string, ArpNdpInterface>
+  /** The MAC addresses of the interfaces that answer ARP or NDP. `listLayer2InterfaceMacs` defines the order. */
   readonly macs: readonly string[]
   readonly scannedMs: number
   readonly totals: ArpNdpFrameTotals
-  readonly livenessTotals: LivenessCounts
+  readonly livenessTotals: FailureDetectionCounts
   /** The last report of each interface's failure detection actor. */
-  readonly watchReports: ReadonlyMap<string, Pick<LivenessCountsReport, "overrides" | "reachability" | "heartbeats">>
+  readonly watchReports: ReadonlyMap<string, Pick<FailureDetectionReport, "overrides" | "reachability" | "heartbeats">>
   readonly reportedMs: number
   readonly subscribers: readonly ActorRef<Layer2Report>[]
-  readonly eventSubscriber: ActorRef<Layer2Event> | undefined
+  readonly eventSubscriber: ActorRef<Layer2OwnershipEvent> | undefined
   /** The nodes that this node monitors by heartbeats, by interface name. */
-  readonly monitoredNodes: ReadonlyMap<string, MonitoredNodes>
+  readonly monitoredNodes: ReadonlyMap<string, HeartbeatMonitoredNodes>
   /** The actor that subscribes to the state of the monitored nodes. */
   readonly nodeWatch: ActorRef<MonitoredNodesReport> | undefined
   readonly handingOver: PendingAddressHandOver | undefined

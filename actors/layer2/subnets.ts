@@ -7,7 +7,9 @@ import type { NetworkInterface } from "../../supervision/environment.ts"
 /**
  * Returns the subnets of these interfaces, except link-local subnets and single addresses (/32, /128).
  */
-export function collectSubnets(links: Iterable<Pick<NetworkInterface, "name" | "addresses">>): NodeMetaSubnets {
+export function collectInterfaceSubnets(
+  links: Iterable<Pick<NetworkInterface, "name" | "addresses">>,
+): NodeMetaSubnets {
   return { list: [...links].flatMap(getLinkSubnets), complete: true }
 }
 

@@ -2,7 +2,7 @@ import type { ArpNdpAddressClaim } from "../../cluster/liveness/state.ts"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, isGroupMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, isIpv6LinkLocal, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../protocols/ndp/groups.ts"
 import { toEnclosingPrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { Log } from "../../supervision/actor.ts"
@@ -68,7 +68,7 @@ export class LivenessSockets {
     if (getIpFamily(target) === "ipv4")
       return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
     const socket = this.#sockets.get("neighbour-advertisement")
-    return senderIp !== undefined && socket?.send(buildSolicitationFrame({ ...request, senderIp })).ok === true
+    return senderIp !== undefined && socket?.send(buildNeighborSolicitationFrame({ ...request, senderIp })).ok === true
   }
 
   close(): void {

@@ -6,9 +6,9 @@ import type {
   ArpNdpAddressClaim,
   SegmentLivenessConfig,
   LivenessEvent,
-  LivenessCounts,
+  FailureDetectionCounts,
   SegmentGossipMember,
-  MonitoredNodes,
+  HeartbeatMonitoredNodes,
   SegmentLivenessEnvironment,
 } from "../../cluster/liveness/state.ts"
 import { decodeHeartbeats, encodeHeartbeats } from "../../protocols/heartbeat/frame.ts"
@@ -18,7 +18,7 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { CancelFunction, NetworkInterface } from "../../supervision/environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { logLivenessEvent } from "./log-event.ts"
-import type { Layer2Event } from "./messages.ts"
+import type { Layer2OwnershipEvent } from "./messages.ts"
 import type { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
 import { LivenessSockets } from "./watch-sockets.ts"
@@ -33,7 +33,7 @@ export interface LivenessActorConfig {
 }
 
 /** Messages from a failure detection actor to the root actor of the layer 2 thread. */
-export type LivenessActorReport = Layer2Event | LivenessCountsReport | InterfaceMonitoredNodesReport
+export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport | InterfaceMonitoredNodesReport
 
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessActorOutput =
@@ -45,11 +45,11 @@ export type LivenessActorOutput =
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
 
 /** The counters and the state of failure detection on one interface. */
-export interface LivenessCountsReport {
+export interface FailureDetectionReport {
   readonly kind: "liveness-counted"
   readonly name: string
   /** The failure detection counters since the previous report. */
-  readonly counts: LivenessCounts
+  readonly counts: FailureDetectionCounts
   readonly overrides: ElectionOverrides
   readonly reachability: ArpNdpReachabilityResult
   readonly heartbeats: HeartbeatStatus
@@ -61,7 +61,7 @@ export interface LivenessCountsReport {
 export interface InterfaceMonitoredNodesReport {
   readonly kind: "interface-nodes"
   readonly name: string
-  readonly nodes: MonitoredNodes
+  readonly nodes: HeartbeatMonitoredNodes
 }
 
 /**
@@ -110,7 +110,7 @@ class Watch implements SegmentLivenessEnvironment {
   readonly #events: LivenessEvent[] = []
   readonly #announcements = { burst: [] as Ip[], once: [] as Ip[] }
   #dropped = new Map<string, number>()
-  #nodes: MonitoredNodes = { responsive: [], silent: [] }
+  #nodes: HeartbeatMonitoredNodes = { responsive: [], silent: [] }
   #countDueMs = Infinity
   #hasAnsweringChanged = false
   #isFlushQueued = false
@@ -247,7 +247,7 @@ class Watch implements SegmentLivenessEnvironment {
     this.#scheduleFlush()
   }
 
-  onNodesChange(nodes: MonitoredNodes): void {
+  onNodesChange(nodes: HeartbeatMonitoredNodes): void {
     const name = this.#current?.link.name
     if (name === undefined || isDeepStrictEqual(nodes, this.#nodes)) return
     this.#nodes = nodes

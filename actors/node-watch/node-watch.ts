@@ -1,5 +1,5 @@
 import { setOrDelete } from "../../common/collections.ts"
-import type { GossipCommand, MemberCheckResult } from "../../cluster/messages.ts"
+import type { GossipCommand, GossipMemberPingResult } from "../../cluster/messages.ts"
 import {
   type NodeProbeRoundResult,
   nodeProbeTimeoutMs,
@@ -9,9 +9,9 @@ import {
   type NodeProbeSchedule,
   initialNodeProbeSchedule,
   type NodeProbeRound,
-  withNodesToProbe,
+  setNodesToProbe,
 } from "../../cluster/node-watch/watch.ts"
-import type { MonitoredNodes } from "../../cluster/liveness/state.ts"
+import type { HeartbeatMonitoredNodes } from "../../cluster/liveness/state.ts"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import type { NodeFacts } from "../../config/facts.ts"
 import { isNotReady } from "../../config/node-taints.ts"
@@ -26,11 +26,11 @@ export interface NodeWatchConfig {
   readonly api: ClusterApi
   readonly gossip: ActorRef<GossipCommand>
   readonly layer2: ActorRef<Layer2Command>
-  readonly ports: NodeProbePorts
+  readonly ports: NodeProbeTcpPorts
 }
 
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
-export interface NodeProbePorts {
+export interface NodeProbeTcpPorts {
   /**
    * The TCP port for periodic probes of healthy nodes. Nothing should listen on it, so that the kernel refuses the connection.
    */
@@ -51,7 +51,7 @@ type Message =
   | { readonly kind: "retry-probes"; readonly round: number }
   | { readonly kind: "reply"; readonly round: number; readonly node: string; readonly port?: number }
   | { readonly kind: "round-timeout"; readonly round: number }
-  | MemberCheckResult
+  | GossipMemberPingResult
 
 interface NodeWatchState {
   readonly config: NodeWatchConfig
@@ -143,14 +143,18 @@ function onNodeChanged(state: NodeWatchState, name: string, node: NodeFacts | un
   setOrDelete(nodes, name, node)
   // NotReady nodes are not probed, because Kubernetes has already removed them from all Services.
   const probed = [...nodes].flatMap(([key, facts]) => (isNotReady(facts) || facts.internalIPs.length === 0 ? [] : key))
-  state.watch = withNodesToProbe(state.watch, config.nodeName, probed, new Set(nodes.keys()))
+  state.watch = setNodesToProbe(state.watch, config.nodeName, probed, new Set(nodes.keys()))
   scheduleEarlier(state, planNodeProbeRound(state.watch, getNowMs(context)), context)
   return state
 }
 
 const getNowMs = (context: Context<Message>): number => context.environment.clock.monotonicMs()
 
-function onLinkLiveness(state: NodeWatchState, nodes: MonitoredNodes, context: Context<Message>): NodeWatchState {
+function onLinkLiveness(
+  state: NodeWatchState,
+  nodes: HeartbeatMonitoredNodes,
+  context: Context<Message>,
+): NodeWatchState {
   const { watch, next } = applyHeartbeatStatus(state.watch, nodes, getNowMs(context))
   state.watch = watch
   scheduleEarlier(state, next, context)

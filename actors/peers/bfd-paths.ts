@@ -1,14 +1,14 @@
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ValidatedBgpPeer } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { toBfdSessionKey, type BfdReport, type DesiredBfdSession } from "../bfd/messages.ts"
-import type { BfdPathStates, BgpSessionReport } from "../session/messages.ts"
+import type { BfdStatesByBgpPeer, BgpSessionReport } from "../session/messages.ts"
 
 /** The BFD session of each peer that has one, by the peer's name. */
 export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 
 /** The discovered link-local address of each unnumbered peer, by peer name. */
-export type RouterAddressByPeer = ReadonlyMap<string, string>
+export type UnnumberedPeerAddresses = ReadonlyMap<string, string>
 
 /**
  * Returns the BFD session of each peer with a profile. An unnumbered peer has none until its address is discovered. As
@@ -17,13 +17,13 @@ export type RouterAddressByPeer = ReadonlyMap<string, string>
 export function selectBfdSessions(
   peers: readonly ValidatedBgpPeer[],
   labels: Readonly<Record<string, string>>,
-  routerAddresses: RouterAddressByPeer,
+  routerAddresses: UnnumberedPeerAddresses,
 ): BfdSessionsByPeer {
   const bfdSessions = new Map<string, DesiredBfdSession>()
   for (const { name, session, bfd, nodeSelectors, multihop = false } of peers) {
     const { sourceAddress, interface: device, vrf, myASN, peerASN } = session
     const address = device === undefined ? session.address : routerAddresses.get(name)
-    if (bfd === undefined || address === undefined || !isEmptyOrMatchesAny(nodeSelectors, labels)) continue
+    if (bfd === undefined || address === undefined || !matchesAnySelectorOrIsEmpty(nodeSelectors, labels)) continue
     const isInternal = peerASN === "internal" || peerASN === myASN
     const desired: DesiredBfdSession = omitUndefined({
       peer: address,
@@ -43,10 +43,10 @@ export function selectBfdSessions(
  * Adds the newly discovered link-local addresses of unnumbered peers to `known`. An address is kept when its BGP session goes
  * down, so that BFD can detect when the router is back.
  */
-export function addRouterAddresses(
-  known: RouterAddressByPeer,
+export function addUnnumberedPeerAddresses(
+  known: UnnumberedPeerAddresses,
   sessions: readonly BgpSessionReport[],
-): RouterAddressByPeer {
+): UnnumberedPeerAddresses {
   const discovered = sessions.flatMap(({ name, transport: { interface: device, remote } }) =>
     device !== undefined && remote.address !== device && known.get(name) !== remote.address
       ? [[name, remote.address] as const]
@@ -70,7 +70,10 @@ export function listBfdSessions(bfdSessions: BfdSessionsByPeer): readonly Desire
  * Returns the state of each BGP peer's BFD session, by peer name. A peer is left out until the BFD thread has reported its
  * session.
  */
-export function mapBfdPathStates(bfdSessions: BfdSessionsByPeer, report: BfdReport | undefined): BfdPathStates {
+export function getBfdStatesByBgpPeer(
+  bfdSessions: BfdSessionsByPeer,
+  report: BfdReport | undefined,
+): BfdStatesByBgpPeer {
   const byKey = new Map(report?.sessions.map((session) => [session.key, session]))
   const paths = [...bfdSessions].flatMap(([name, desired]) => {
     const session = byKey.get(toBfdSessionKey(desired))

@@ -15,7 +15,7 @@ export type BgpPeerChange =
  * Returns the added and removed sessions. As in MetalLB, changed settings count as a removal and an addition.
  * `configured` has the names of all BGPPeers, for any node.
  */
-export function diffPeers(
+export function diffDesiredBgpPeers(
   before: DesiredPeersWithoutRoutes,
   after: DesiredPeersWithoutRoutes,
   configured: ReadonlySet<string>,
@@ -44,7 +44,7 @@ export function diffPeers(
 /**
  * Logs that a BGP peer was added or removed, with the same text as MetalLB. An unnumbered peer is identified by its interface.
  */
-export function logPeerChange(log: Log, change: BgpPeerChange): void {
+export function logBgpPeerChange(log: Log, change: BgpPeerChange): void {
   const { kind, name, address: peer } = change
   if (kind === "added") return log.info("peer configured, starting BGP session", { event: "peerAdded", peer, name })
   const { reason } = change

@@ -16,7 +16,7 @@ import type { BgpReport, DesiredPeersWithoutRoutes, RoutesForPrefix, BgpSessionR
  */
 
 /** The messages that the peers actor (`/speaker/peers`) accepts. That actor decides which BGP and BFD sessions run. */
-export type PeersActorCommand =
+export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
   | DesiredStateResyncRequest
   /** The named thread has started or restarted, and needs its full state. */
@@ -35,11 +35,11 @@ export type BgpOrBfdThreadName = "bgp" | "bfd"
 /** An update of the routes that this node advertises, by prefix. */
 export interface AdvertisedRoutesUpdate {
   readonly kind: "advertise"
-  readonly update: DesiredStateUpdate<BgpSettings, string, RoutesForPrefix>
+  readonly update: DesiredStateUpdate<NodeBgpPeeringInputs, string, RoutesForPrefix>
 }
 
 /** The inputs from which this node's BGP sessions are derived. */
-export interface BgpSettings {
+export interface NodeBgpPeeringInputs {
   /** The BGPPeers of the active configuration. */
   readonly peers: readonly ValidatedBgpPeer[]
   /** The names of all BGPPeer objects, including invalid ones. They are used to log why a session was removed. */

@@ -2,45 +2,45 @@ import { isDeepStrictEqual } from "node:util"
 import type { ClusterApi } from "../../config/cluster-api.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import { DesiredState, DesiredStateReplica, stateVersionCheckIntervalMs } from "../../supervision/desired-state.ts"
+import { DesiredState, DesiredStateReplica, desiredStateVersionIntervalMs } from "../../supervision/desired-state.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { BfdCommand, BfdReport } from "../bfd/messages.ts"
 import type { HistoryCommand } from "../history/messages.ts"
-import type { SpeakerReportsCommand } from "../reports/messages.ts"
+import type { SpeakerStatusReporterCommand } from "../reports/messages.ts"
 import type {
   BgpCommand,
   BgpReport,
-  BfdPathStates,
+  BfdStatesByBgpPeer,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
   RoutesForPrefix,
 } from "../session/messages.ts"
 import {
   listBfdSessions,
-  type RouterAddressByPeer,
-  addRouterAddresses,
-  mapBfdPathStates,
+  type UnnumberedPeerAddresses,
+  addUnnumberedPeerAddresses,
+  getBfdStatesByBgpPeer,
   type BfdSessionsByPeer,
   selectBfdSessions,
 } from "./bfd-paths.ts"
-import { logPeerChange, diffPeers } from "./changes.ts"
+import { logBgpPeerChange, diffDesiredBgpPeers } from "./changes.ts"
 import type {
   AdvertisedRoutesUpdate,
-  BgpSettings,
+  NodeBgpPeeringInputs,
   BgpOrBfdThreadName,
   BgpThreadsNeededMessage,
-  PeersActorCommand,
+  BgpPeerManagerCommand,
   BgpPeeringStatus,
 } from "./messages.ts"
-import { selectDesiredPeers, type PasswordSecretReader } from "./sessions.ts"
+import { selectDesiredPeers, type BgpPasswordSecretHandling } from "./sessions.ts"
 import { summarizeBgpSessionStates, type BgpSessionStatesByPeer, buildBgpSessionStates } from "./session-states.ts"
 
-export interface PeersActorConfig {
+export interface BgpPeerManagerConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "setDesiredSessionStates" | "reportConfiguration" | "recordNodeEvent">
   readonly bgp: ActorRef<BgpCommand>
   readonly bfd: ActorRef<BfdCommand>
-  readonly reports: ActorRef<SpeakerReportsCommand>
+  readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
   /**
@@ -48,15 +48,15 @@ export interface PeersActorConfig {
    * survive a restart of this actor.
    */
   readonly stateHolder: ActorRef<BgpThreadsNeededMessage | DesiredPeersUpdate>
-  readonly secrets?: PasswordSecretReader
+  readonly secrets?: BgpPasswordSecretHandling
 }
 
-type Message = PeersActorCommand | { readonly kind: "write-session-states" | "check-versions" }
+type Message = BgpPeerManagerCommand | { readonly kind: "write-session-states" | "check-versions" }
 
 interface PeersState {
-  readonly config: PeersActorConfig
+  readonly config: BgpPeerManagerConfig
   readonly running: ReadonlySet<BgpOrBfdThreadName>
-  readonly advertised: DesiredStateReplica<BgpSettings, string, RoutesForPrefix>
+  readonly advertised: DesiredStateReplica<NodeBgpPeeringInputs, string, RoutesForPrefix>
   /** The desired peers and routes, which are replicated to the BGP thread. */
   readonly desired: DesiredState<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
   /**
@@ -64,8 +64,8 @@ interface PeersState {
    * its existing sessions.
    */
   readonly bfdSessions: BfdSessionsByPeer | undefined
-  readonly routerAddresses: RouterAddressByPeer
-  readonly paths: BfdPathStates
+  readonly routerAddresses: UnnumberedPeerAddresses
+  readonly paths: BfdStatesByBgpPeer
   readonly bgp: BgpReport | undefined
   readonly bfd: BfdReport | undefined
   /** The BGPSessionStates that were last written. */
@@ -78,10 +78,10 @@ interface PeersState {
  * The actor that decides which BGP and BFD sessions run and which routes they advertise. It is separate from the actor that
  * announces Services, so that a BGP failure does not delay a layer 2 fail-over.
  */
-export const peersActor: Actor<PeersActorConfig, PeersState, Message> = {
+export const bgpPeerManagerActor: Actor<BgpPeerManagerConfig, PeersState, Message> = {
   kind: "peers",
   start(config, context) {
-    context.timers.every("check-versions", stateVersionCheckIntervalMs, { kind: "check-versions" })
+    context.timers.every("check-versions", desiredStateVersionIntervalMs, { kind: "check-versions" })
     return {
       config,
       running: new Set(),
@@ -126,7 +126,11 @@ export const peersActor: Actor<PeersActorConfig, PeersState, Message> = {
         if (state.config.history !== undefined) context.send(state.config.history, message)
         return scheduleWrite(
           publishBfdSessions(
-            { ...state, bgp: message, routerAddresses: addRouterAddresses(state.routerAddresses, message.sessions) },
+            {
+              ...state,
+              bgp: message,
+              routerAddresses: addUnnumberedPeerAddresses(state.routerAddresses, message.sessions),
+            },
             context,
           ),
           context,
@@ -159,7 +163,8 @@ function advertise(state: PeersState, { update }: AdvertisedRoutesUpdate, contex
   const peers = selectDesiredPeers(settings, config.nodeName, config.secrets)
   publish(state, desired.commit(peers), context)
   if (desired.header === before) return publishBfdSessions(state, context)
-  for (const change of diffPeers(before ?? [], peers, settings.configured)) logPeerChange(context.log, change)
+  for (const change of diffDesiredBgpPeers(before ?? [], peers, settings.configured))
+    logBgpPeerChange(context.log, change)
   publishThreadDemand(state, context)
   return publishBfdSessions(scheduleWrite(state, context), context)
 }
@@ -204,7 +209,7 @@ function publishBfdSessions(state: PeersState, context: Context<Message>): Peers
 
 /** Sends the BFD states to the BGP thread if they changed. */
 function publishBfdStates(state: PeersState, context: Context<Message>): PeersState {
-  const paths = mapBfdPathStates(state.bfdSessions ?? new Map(), state.bfd)
+  const paths = getBfdStatesByBgpPeer(state.bfdSessions ?? new Map(), state.bfd)
   if (isDeepStrictEqual(paths, state.paths)) return state
   if (state.running.has("bgp")) context.send(state.config.bgp, { kind: "paths", paths })
   return { ...state, paths }

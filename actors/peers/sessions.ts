@@ -1,8 +1,8 @@
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { DesiredPeersWithoutRoutes, BgpPeerSettings } from "../session/messages.ts"
-import type { BgpSettings } from "./messages.ts"
+import type { NodeBgpPeeringInputs } from "./messages.ts"
 import { deriveRouterId } from "./router-id.ts"
 
 /**
@@ -11,17 +11,17 @@ import { deriveRouterId } from "./router-id.ts"
  * - `backend`: frr-k8s reads them, and gets only a reference to each Secret.
  * - `backend-only`: Like `backend`, but the speaker does not look them up at all (`--frrk8s-secret-passthrough`).
  */
-export type PasswordSecretReader = "speaker" | "backend" | "backend-only"
+export type BgpPasswordSecretHandling = "speaker" | "backend" | "backend-only"
 
 /** Returns the peers that select this node, with their session settings. */
 export function selectDesiredPeers(
-  { peers, labels, isDrained }: Pick<BgpSettings, "peers" | "labels" | "isDrained">,
+  { peers, labels, isDrained }: Pick<NodeBgpPeeringInputs, "peers" | "labels" | "isDrained">,
   nodeName: string,
-  secrets: PasswordSecretReader = "speaker",
+  secrets: BgpPasswordSecretHandling = "speaker",
 ): DesiredPeersWithoutRoutes {
   return (
     peers
-      .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, labels))
+      .filter(({ nodeSelectors }) => matchesAnySelectorOrIsEmpty(nodeSelectors, labels))
       .map((peer) => (secrets === "speaker" ? dropSecretReference(peer) : dropPlainPassword(peer)))
       // Skip a peer whose password cannot be read, so that its session never starts unauthenticated.
       .filter(({ isPasswordUnread }) => isPasswordUnread !== true)

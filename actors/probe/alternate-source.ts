@@ -1,7 +1,7 @@
 import { formatMac, areBytesEqual } from "../../protocols/ethernet/mac.ts"
 import { type Ip, parseIp, isIpv6LinkLocal } from "../../protocols/ip.ts"
 import { deriveLinkLocalAddress } from "../../protocols/ndp/link-local.ts"
-import { type ProbeNetworkInterface, type ProbeContext, maxNeighborsRead } from "./context.ts"
+import { type ProbeNetworkInterface, type ProbeContext, maxNeighborEntriesToRead } from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 import type { NextHopToBgpPeer } from "./router-path.ts"
 
@@ -17,7 +17,7 @@ const anyLinkLocal = "fe80::1" as Ip
  * Finds a pair of addresses for which the BGP peer has no neighbor configured, and therefore expects no password. The source is a
  * second address of this node, or else both addresses are link-local. Returns undefined if there is no such pair.
  */
-export async function findUnconfiguredAddressPair(
+export async function findAddressPairWithoutBgpNeighbor(
   { link, peer, gateway }: NextHopToBgpPeer,
   { source, mac }: { readonly source: Ip; readonly mac: Uint8Array },
   context: ProbeContext,
@@ -27,7 +27,7 @@ export async function findUnconfiguredAddressPair(
   if (second !== undefined) return { source: second, destination: peer }
   const own = findSourceAddress(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
-  const neighbours = host.neighbours(maxNeighborsRead)
+  const neighbours = host.neighbours(maxNeighborEntriesToRead)
   const known = neighbours.ok
     ? neighbours.value.find(
         (entry) =>

@@ -3,11 +3,11 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
 import type { Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ProbedService } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announcer/service-details.ts"
 import type { RecentArpNdpRequester } from "../layer2/requesters.ts"
 import type { ArpNdpRequestCountsReply, Layer2Command } from "../layer2/messages.ts"
-import { failAllProbes, sleepInProbe, toProbeSuccess } from "./context.ts"
-import type { RequestStatsProbeName } from "./messages.ts"
+import { failAllProbes, sleepOnActorClock, toProbeSuccess } from "./context.ts"
+import type { NeighborRequestStatsProbeName } from "./messages.ts"
 
 /** The delay before the ARP and NDP request counters are read, so that the layer 2 thread has counted the latest requests. */
 const countedWithinMs = 300
@@ -16,12 +16,16 @@ const answerWithinMs = 500
 /** Reads the ARP and NDP request counters and the recent clients from the layer 2 thread. */
 export async function readNeighborRequestStats<Message>(
   layer2: ActorRef<Layer2Command>,
-  probeNames: readonly RequestStatsProbeName[],
-  { known, members, nodes }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ProbedService },
+  probeNames: readonly NeighborRequestStatsProbeName[],
+  {
+    known,
+    members,
+    nodes,
+  }: Pick<ServiceDiagnosisDetails, "members" | "nodes"> & { readonly known: ServiceDiagnosisTarget },
   context: Context<Message>,
 ): Promise<NodeProbeResults["answers"]> {
   if (probeNames.length === 0) return {}
-  if (probeNames.includes("receivedRequests")) await sleepInProbe(context.environment, countedWithinMs)
+  if (probeNames.includes("receivedRequests")) await sleepOnActorClock(context.environment, countedWithinMs)
   const addresses = known.addresses.flatMap((text) => parseIp(text) ?? [])
   const buildRequest = (to: ActorRef<ArpNdpRequestCountsReply>): Layer2Command => ({
     kind: "get-request-counts",

@@ -12,7 +12,7 @@ import type {
   NetworkInterface,
   ActorEnvironment,
 } from "../../supervision/environment.ts"
-import { decideInterfaceProtocols, type InterfaceNamePattern } from "../layer2/selection.ts"
+import { decideInterfaceArpNdpSupport, type InterfaceNamePattern } from "../layer2/selection.ts"
 import type { ServiceProbeTargets } from "./messages.ts"
 import type { ProbeRateLimiter } from "./request-budget.ts"
 
@@ -33,7 +33,7 @@ export interface ProbeNetworkInterface extends NetworkInterface {
 }
 
 /** The maximum number of neighbor entries that are read from the kernel. A node with many Pods has many irrelevant ones. */
-export const maxNeighborsRead = 20_000
+export const maxNeighborEntriesToRead = 20_000
 
 /** Adds to each interface whether the speaker can announce on it. `exclude` matches the names of ignored interfaces. */
 export function listProbeInterfaces(
@@ -41,7 +41,7 @@ export function listProbeInterfaces(
   exclude: InterfaceNamePattern | undefined,
 ): readonly ProbeNetworkInterface[] {
   return interfaces.map((link) => {
-    const { decision, reasons } = decideInterfaceProtocols(link, exclude)
+    const { decision, reasons } = decideInterfaceArpNdpSupport(link, exclude)
     return { ...link, canAnnounce: decision.arp || decision.ndp, restriction: reasons[0]?.rule }
   })
 }
@@ -72,7 +72,7 @@ export async function combineProbeResults<Item>(
 }
 
 /** Resolves after `ms` on the environment's clock, which is virtual in a simulation. */
-export const sleepInProbe = (environment: ActorEnvironment, ms: number): Promise<void> =>
+export const sleepOnActorClock = (environment: ActorEnvironment, ms: number): Promise<void> =>
   new Promise((resolve) => void environment.timers.after(ms, resolve))
 
 /** Rounds to a tenth of a millisecond. */

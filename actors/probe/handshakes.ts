@@ -36,7 +36,7 @@ export interface HandshakeProbeTarget {
   readonly mac: Uint8Array
 }
 
-export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
+export interface HandshakeProbeResult extends Omit<ConnectionAttempt, "outcome"> {
   readonly outcome: ConnectionAttempt["outcome"] | "looped-back"
   /** The source MAC of the response. */
   readonly mac?: string
@@ -45,7 +45,7 @@ export interface HandshakeResult extends Omit<ConnectionAttempt, "outcome"> {
 interface Waiting {
   readonly segment: TcpSegment
   readonly isUdp: boolean
-  readonly end: (result: Omit<HandshakeResult, "afterMs">) => void
+  readonly end: (result: Omit<HandshakeProbeResult, "afterMs">) => void
 }
 
 /**
@@ -66,7 +66,7 @@ export class HandshakeProber {
   }
 
   /** Sends one SYN or datagram, and repeats it once if there is no response. */
-  async probe({ source, destination, port, mac, isUdp = false }: HandshakeProbeTarget): Promise<HandshakeResult> {
+  async probe({ source, destination, port, mac, isUdp = false }: HandshakeProbeTarget): Promise<HandshakeProbeResult> {
     const { clock, timers, random } = this.#environment
     const segment: TcpSegment = {
       source,
@@ -81,8 +81,8 @@ export class HandshakeProber {
     }
     const frame = (isUdp ? buildEmptyUdpFrame : buildTcpFrame)(mac, this.#link.mac, segment)
     const sentMs = clock.monotonicMs()
-    const result = await new Promise<HandshakeResult>((resolve) => {
-      const end = (outcome: Omit<HandshakeResult, "afterMs">) => {
+    const result = await new Promise<HandshakeProbeResult>((resolve) => {
+      const end = (outcome: Omit<HandshakeProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
         // Resolve from an immediate callback, because the loop that receives packets does not run promise callbacks between
         // frames.
@@ -173,7 +173,7 @@ export async function probePorts(
 export function classifyHandshakeResponse(
   sent: TcpSegment,
   answer: PortProbeResponse,
-): Omit<HandshakeResult, "afterMs"> | undefined {
+): Omit<HandshakeProbeResult, "afterMs"> | undefined {
   if (answer.kind === "undelivered") {
     const { by, reason, flow } = answer
     return isSameFlow(sent, flow) ? { outcome: "unreachable", unreachable: { by, reason } } : undefined

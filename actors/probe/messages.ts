@@ -8,24 +8,24 @@ import type { BgpSessionReport } from "../session/messages.ts"
  */
 
 /** A request to run probes for one Service. */
-export interface ProbeCommand {
+export interface RunProbesCommand {
   readonly kind: "run-probes"
   /** The Service, as `namespace/name`. */
   readonly service: string
   readonly probeNames: readonly ProbeName[]
   readonly targets?: ProbeRequestOptions
-  readonly replyTo: ActorRef<ProbeReply>
+  readonly replyTo: ActorRef<RunProbesReply>
 }
 
-/** The reply to a `ProbeCommand`. */
-export type ProbeReply =
+/** The reply to a `RunProbesCommand`. */
+export type RunProbesReply =
   | { readonly kind: "observed"; readonly observations: NodeProbeResults }
   /** This speaker manages no Service of that name. */
   | { readonly kind: "unknown-service" }
 
 /** The names of the probes that run in the probe thread. The remaining probes only read counters from the layer 2 thread. */
-export type ProbeThreadProbeName = Exclude<ProbeName, RequestStatsProbeName>
-export type RequestStatsProbeName = "receivedRequests" | "clients"
+export type ProbeThreadProbeName = Exclude<ProbeName, NeighborRequestStatsProbeName>
+export type NeighborRequestStatsProbeName = "receivedRequests" | "clients"
 
 /** A request that the probe thread run probes. The thread sends packets only to the addresses in `subject`. */
 export interface ProbeThreadRequest {

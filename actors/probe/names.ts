@@ -1,4 +1,8 @@
-import type { NeighborExchange, NodeProbeResults, NeighborResolutionObservation } from "../../diagnosis/observations.ts"
+import type {
+  NeighborRequestsAndReplies,
+  NodeProbeResults,
+  NeighborResolutionObservation,
+} from "../../diagnosis/observations.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** Adds the node name to each ARP or NDP reply. `findNode` returns undefined for a MAC outside the cluster. */
@@ -8,7 +12,7 @@ export function addNodeNamesToReplies(
 ): NodeProbeResults["answers"] {
   const { answerers } = answers
   if (answerers === undefined || "error" in answerers) return answers
-  const addNodeNames = <Some extends NeighborExchange>(exchange: Some): Some => ({
+  const addNodeNames = <Some extends NeighborRequestsAndReplies>(exchange: Some): Some => ({
     ...exchange,
     replies: exchange.replies.map((reply) => {
       const node = findNode(reply.mac)

@@ -1,4 +1,4 @@
-import type { ObservationByProbe, ProbeResult, NodeProbeResults } from "../../diagnosis/observations.ts"
+import type { ProbeObservationsByName, ProbeResult, NodeProbeResults } from "../../diagnosis/observations.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import { compileInterfacePattern, type InterfaceNamePattern } from "../layer2/selection.ts"
@@ -27,7 +27,7 @@ interface ObserverState {
 const probesByName: {
   readonly [Name in ProbeThreadProbeName]: (
     context: ProbeContext,
-  ) => ProbeResult<ObservationByProbe[Name]> | Promise<ProbeResult<ObservationByProbe[Name]>>
+  ) => ProbeResult<ProbeObservationsByName[Name]> | Promise<ProbeResult<ProbeObservationsByName[Name]>>
 } = {
   interfaces: probeInterfaces,
   answerers: probeAddressResolution,

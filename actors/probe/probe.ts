@@ -2,17 +2,17 @@ import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../dia
 import type { Actor, Context, ThreadEntryPoint } from "../../supervision/actor.ts"
 import { formatThrownError } from "../../supervision/describe.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { ServiceDiagnosisDetails, ProbedService } from "../announcer/service-details.ts"
+import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announcer/service-details.ts"
 import type { AnnouncerCommand } from "../announcer/messages.ts"
 import type { Layer2Command } from "../layer2/messages.ts"
-import type { PeersActorCommand, BgpPeeringStatus } from "../peers/messages.ts"
+import type { BgpPeerManagerCommand, BgpPeeringStatus } from "../peers/messages.ts"
 import { readNeighborRequestStats } from "./arrivals.ts"
 import { failAllProbes } from "./context.ts"
 import type {
-  RequestStatsProbeName,
+  NeighborRequestStatsProbeName,
   ProbeThreadRequest,
   ProbeThreadProbeName,
-  ProbeCommand,
+  RunProbesCommand,
   ProbeThreadReply,
 } from "./messages.ts"
 import { addNodeNamesToReplies } from "./names.ts"
@@ -22,13 +22,13 @@ import { buildServiceProbeTargets } from "./subject.ts"
 export interface ProbeActorConfig {
   readonly nodeName: string
   readonly announcer: ActorRef<AnnouncerCommand>
-  readonly peers: ActorRef<PeersActorCommand>
+  readonly peers: ActorRef<BgpPeerManagerCommand>
   readonly layer2: ActorRef<Layer2Command>
   /** The probe thread, which is started on demand. */
   readonly observer: ThreadEntryPoint<ProbeThreadRequest>
 }
 
-type Message = ProbeCommand | { readonly kind: "unneeded" }
+type Message = RunProbesCommand | { readonly kind: "unneeded" }
 
 interface ProbeState {
   readonly config: ProbeActorConfig
@@ -36,7 +36,7 @@ interface ProbeState {
 }
 
 type KnownServiceDetails = Omit<ServiceDiagnosisDetails, "known"> & {
-  readonly known: ProbedService
+  readonly known: ServiceDiagnosisTarget
   readonly targets: ProbeRequestOptions
 }
 
@@ -77,7 +77,7 @@ export const probeActor: Actor<ProbeActorConfig, ProbeState, Message> = {
 
 async function handleRequest(
   state: ProbeState,
-  { service, probeNames, targets = {}, replyTo }: ProbeCommand,
+  { service, probeNames, targets = {}, replyTo }: RunProbesCommand,
   context: Context<Message>,
 ) {
   const { clock } = context.environment
@@ -99,7 +99,7 @@ async function handleRequest(
   context.send(replyTo, { kind: "observed", observations: { service, node: nodeName, atMs, durationMs, answers } })
 }
 
-const isArrivalProbe = (name: ProbeName): name is RequestStatsProbeName =>
+const isArrivalProbe = (name: ProbeName): name is NeighborRequestStatsProbeName =>
   name === "receivedRequests" || name === "clients"
 
 async function runProbes(
@@ -127,8 +127,15 @@ async function observe(
   details: KnownServiceDetails,
   context: Context<Message>,
 ): Promise<NodeProbeResults["answers"]> {
-  const buildStatusRequest = (to: ActorRef<BgpPeeringStatus>): PeersActorCommand => ({ kind: "status", replyTo: to })
-  const peersReply = await context.ask<PeersActorCommand, BgpPeeringStatus>(peers, buildStatusRequest, queryTimeoutMs)
+  const buildStatusRequest = (to: ActorRef<BgpPeeringStatus>): BgpPeerManagerCommand => ({
+    kind: "status",
+    replyTo: to,
+  })
+  const peersReply = await context.ask<BgpPeerManagerCommand, BgpPeeringStatus>(
+    peers,
+    buildStatusRequest,
+    queryTimeoutMs,
+  )
   if (!peersReply.ok) return failAllProbes(probeNames, "the state of the BGP sessions is not available")
   const subject = buildServiceProbeTargets(details.known, details, peersReply.value.sessions, nodeName, details.targets)
   const buildRequest = (to: ActorRef<ProbeThreadReply>): ProbeThreadRequest => ({

@@ -1,10 +1,10 @@
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac, parseMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { NetworkError, PacketSocket, ActorEnvironment } from "../../supervision/environment.ts"
-import { type ProbeNetworkInterface, type ProbeContext, sleepInProbe } from "./context.ts"
+import { type ProbeNetworkInterface, type ProbeContext, sleepOnActorClock } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
 export interface NeighborReply {
@@ -63,7 +63,7 @@ export class NeighborResolver {
     // The nonce lets the announcing speaker recognize and count probes.
     const nonce = this.#environment.random.bytes(6)
     const sent = this.#socket.send(
-      isIpv6 ? buildSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),
+      isIpv6 ? buildNeighborSolicitationFrame({ ...request, nonce }) : buildArpRequestFrame(request),
     )
     if (!sent.ok) throw new Error(sent.error.message)
     return { sender, atMs }
@@ -124,7 +124,7 @@ export async function resolveMac(
   try {
     for (let attempt = 0; attempt < 2 && findMac() === undefined; attempt++) {
       await opened.value.request(target, undefined, true)
-      await sleepInProbe(context.environment, resolveTimeoutMs)
+      await sleepOnActorClock(context.environment, resolveTimeoutMs)
     }
     return findMac()
   } finally {

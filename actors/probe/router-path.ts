@@ -9,7 +9,7 @@ import {
   type ProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
-  maxNeighborsRead,
+  maxNeighborEntriesToRead,
 } from "./context.ts"
 import { findSourceAddress, resolveMac } from "./resolver.ts"
 
@@ -46,7 +46,7 @@ export async function resolveNextHopMac(
   context: ProbeContext,
 ): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbours = context.host.neighbours(maxNeighborsRead)
+  const neighbours = context.host.neighbours(maxNeighborEntriesToRead)
   const cached = (neighbours.ok ? neighbours.value : []).find(
     ({ address, interfaceIndex, mac }) => address === near && interfaceIndex === link.index && mac.length === 6,
   )

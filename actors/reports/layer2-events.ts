@@ -1,5 +1,5 @@
-import { describeFailureCause } from "../../cluster/liveness/silence.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import { describeNodeFailureCause } from "../../cluster/liveness/silence.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import { describeGossipSplitBrain } from "./split-texts.ts"
 
 /** A Kubernetes Event for the Services that have `ip`. */
@@ -12,14 +12,14 @@ export interface Layer2KubernetesEvent {
 
 /** Converts a layer 2 event into a Kubernetes Event. Returns undefined for events that are only logged. */
 export function toLayer2KubernetesEvent(
-  { interface: name, mac: own, event }: Layer2Event,
+  { interface: name, mac: own, event }: Layer2OwnershipEvent,
   node: string,
   handOverReason?: string,
 ): Layer2KubernetesEvent | undefined {
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
-      const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeFailureCause(cause)}`
+      const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeNodeFailureCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {

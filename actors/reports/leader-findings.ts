@@ -1,14 +1,14 @@
 import type { ServiceProblemReason, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import {
-  formatSummaryLine,
+  formatServiceFailureSummary,
   summarizeLeaderNotReplying,
   summarizeLostNeighborReplies,
   summarizeLostNeighborRequests,
-  type FailureSummary,
+  type ServiceFailureSummary,
 } from "../../diagnosis/summary-line.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
-import type { ReportedService, Layer2NetworkState } from "./messages.ts"
+import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
 
 /** This node's ARP and NDP counters for each Service, sampled when the Service was first reported unreachable. */
 export type Layer2RequestCounterBaselines = ReadonlyMap<ServiceKey, CounterSample>
@@ -28,7 +28,7 @@ const minObservationMs = 20_000
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */
-export const isReportedUnreachable = (service: ReportedService | undefined): boolean =>
+export const isServiceReportedUnreachable = (service: AnnounceableService | undefined): boolean =>
   service?.conditions?.[reachableCondition.type]?.status === reachableCondition.status &&
   service.layer2?.interfacesMissing === false
 
@@ -38,7 +38,7 @@ export const isReportedUnreachable = (service: ReportedService | undefined): boo
  */
 export function diagnoseUnreachableServices(
   previousBaselines: Layer2RequestCounterBaselines,
-  unreachable: ReadonlyMap<ServiceKey, ReportedService>,
+  unreachable: ReadonlyMap<ServiceKey, AnnounceableService>,
   { counters }: Pick<Layer2NetworkState, "counters">,
   self: string,
   nowMs: number,
@@ -58,7 +58,7 @@ export function diagnoseUnreachableServices(
     const address = ips.find((ip) => message.includes(` ${ip}:`)) ?? ips[0] ?? ""
     const [requests, replies] = [now.requests - baseline.requests, now.replies - baseline.replies]
     const [reason, description] = classifyLoss(address, self, requests, replies)
-    findings.push({ service, uid, reason, message: formatSummaryLine(service, description) })
+    findings.push({ service, uid, reason, message: formatServiceFailureSummary(service, description) })
   }
   return { baselines, findings }
 }
@@ -68,7 +68,7 @@ function classifyLoss(
   self: string,
   requests: number,
   replies: number,
-): readonly [ServiceProblemReason, FailureSummary] {
+): readonly [ServiceProblemReason, ServiceFailureSummary] {
   if (requests === 0) return ["RequestsLost", summarizeLostNeighborRequests(address, self)]
   if (replies === 0) return ["NotAnswering", summarizeLeaderNotReplying(address, self)]
   return ["RepliesLost", summarizeLostNeighborReplies(address, self, true)]

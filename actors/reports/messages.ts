@@ -1,27 +1,27 @@
 import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { DesiredStateUpdate } from "../../supervision/desired-state.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import type { DesiredPeersUpdate, BgpSessionReport } from "../session/messages.ts"
 
 /** The messages of the actor that writes the speaker's status objects and Events. None has a reply. */
-export type SpeakerReportsCommand =
-  | ReportedServicesUpdate
+export type SpeakerStatusReporterCommand =
+  | AnnounceableServicesUpdate
   | DesiredPeersUpdate
   /** The state of this node's BGP sessions. */
   | { readonly kind: "sessions"; readonly sessions: readonly BgpSessionReport[] }
   | Layer2NetworkState
   /** An event from the layer 2 thread, such as an address conflict or an address that moved between nodes. */
-  | Layer2Event
+  | Layer2OwnershipEvent
 
 /** An update of the Services that this node may announce. */
-export interface ReportedServicesUpdate {
+export interface AnnounceableServicesUpdate {
   readonly kind: "services"
-  readonly update: DesiredStateUpdate<ReportedServicesHeader, ServiceKey, ReportedService>
+  readonly update: DesiredStateUpdate<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>
 }
 
 /** The part of the announcer's Service list update that is not specific to one Service. */
-export interface ReportedServicesHeader {
+export interface AnnounceableServicesMetadata {
   /**
    * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
    * because the thread may still answer for the addresses of an older table.
@@ -30,7 +30,7 @@ export interface ReportedServicesHeader {
 }
 
 /** A Service, and how this node announces it. */
-export interface ReportedService extends Pick<ServiceFacts, "uid" | "conditions"> {
+export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditions"> {
   readonly ips: readonly string[]
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {

@@ -1,11 +1,11 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatSummaryLine, summarizeLostNeighborReplies } from "../../diagnosis/summary-line.ts"
-import type { ReportedService, Layer2NetworkState } from "./messages.ts"
+import { formatServiceFailureSummary, summarizeLostNeighborReplies } from "../../diagnosis/summary-line.ts"
+import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
 
 /** Returns a problem report for each Service whose announcing node does not reply to ARP or NDP probes. */
-export const findServicesWithSilentLeader = (
-  services: ReadonlyMap<ServiceKey, ReportedService>,
+export const findServicesWithoutArpOrNdpReply = (
+  services: ReadonlyMap<ServiceKey, AnnounceableService>,
   { silentLeaders }: Pick<Layer2NetworkState, "silentLeaders">,
 ): readonly DetectedServiceProblem[] =>
   silentLeaders.size === 0
@@ -14,6 +14,6 @@ export const findServicesWithSilentLeader = (
         const ip = ips.find((address) => silentLeaders.has(address))
         const leader = ip === undefined ? undefined : silentLeaders.get(ip)
         if (ip === undefined || leader === undefined) return []
-        const message = formatSummaryLine(service, summarizeLostNeighborReplies(ip, leader, false))
+        const message = formatServiceFailureSummary(service, summarizeLostNeighborReplies(ip, leader, false))
         return [{ service, uid, reason: "NoReply", message }]
       })

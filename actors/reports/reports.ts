@@ -3,20 +3,20 @@ import type { SplitBrainWitnessConflict } from "../../cluster/witness/messages.t
 import type { ClusterApi, DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import {
   type SplitBrainRecords,
   recordSplitBrain,
   refreshSplitBrainRecords,
-  toSplitBrainFindings,
+  listSplitBrainServiceProblems,
 } from "./split-brains.ts"
 import {
   type Layer2RequestCounterBaselines,
-  isReportedUnreachable,
+  isServiceReportedUnreachable,
   diagnoseUnreachableServices,
 } from "./leader-findings.ts"
 import { initialLastServiceReport, type LastServiceReport, writeServiceReportIfDue } from "./findings.ts"
-import type { ReportedService, Layer2NetworkState, SpeakerReportsCommand } from "./messages.ts"
+import type { AnnounceableService, Layer2NetworkState, SpeakerStatusReporterCommand } from "./messages.ts"
 import { AnnouncementStatusTracker } from "./service-statuses.ts"
 import {
   initialBgpSessionOutages,
@@ -25,18 +25,18 @@ import {
   updateBgpSessionOutages,
 } from "./sessions.ts"
 import { describeWitnessSplitBrain } from "./split-texts.ts"
-import { findServicesWithSilentLeader } from "./no-reply.ts"
+import { findServicesWithoutArpOrNdpReply } from "./no-reply.ts"
 import { toLayer2KubernetesEvent, type Layer2KubernetesEvent } from "./layer2-events.ts"
 
-export interface SpeakerReportsConfig {
+export interface SpeakerStatusReporterConfig {
   readonly nodeName: string
   readonly api: Pick<ClusterApi, "setDesiredServiceStatuses" | "recordEvent" | "reportServices">
 }
 
-type Message = SpeakerReportsCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
+type Message = SpeakerStatusReporterCommand | { readonly kind: "write-statuses" | "check" | "check-sessions" }
 
 interface ReportsState {
-  readonly config: SpeakerReportsConfig
+  readonly config: SpeakerStatusReporterConfig
   readonly statuses: AnnouncementStatusTracker
   /** The deadline for writing the ServiceL2Status and ServiceBGPStatus objects. Undefined if nothing has changed. */
   readonly writeByMs: number | undefined
@@ -48,7 +48,7 @@ interface ReportsState {
   readonly splits: SplitBrainRecords
   readonly reported: LastServiceReport
   /** The Services that this node announces and that are reported unreachable. */
-  readonly unreachable: Map<ServiceKey, ReportedService>
+  readonly unreachable: Map<ServiceKey, AnnounceableService>
   readonly baselines: Layer2RequestCounterBaselines
   readonly startedMs: number
   /** The time at which this actor last checked the Services for problems. */
@@ -86,7 +86,7 @@ const firstCheckMs = 12_000
  * Writes ServiceL2Status, ServiceBGPStatus, layer 2 Events and the ServiceReport. It is separate from the announcer, so
  * that a crash here does not delay a fail-over.
  */
-export const speakerReportsActor: Actor<SpeakerReportsConfig, ReportsState, Message> = {
+export const speakerStatusReporterActor: Actor<SpeakerStatusReporterConfig, ReportsState, Message> = {
   kind: "reports",
   start: (config, { environment }) => ({
     config,
@@ -111,7 +111,7 @@ export const speakerReportsActor: Actor<SpeakerReportsConfig, ReportsState, Mess
         if (changed === undefined) return state
         for (const key of changed) {
           const service = state.statuses.services?.get(key)
-          setOrDelete(state.unreachable, key, isReportedUnreachable(service) ? service : undefined)
+          setOrDelete(state.unreachable, key, isServiceReportedUnreachable(service) ? service : undefined)
         }
         return scheduleCheck(scheduleWrite(state, context), context)
       }
@@ -173,7 +173,7 @@ function writeStatuses(state: ReportsState): ReportsState {
   return state
 }
 
-function onLayer2Event(state: ReportsState, message: Layer2Event, context: Context<Message>): ReportsState {
+function onLayer2Event(state: ReportsState, message: Layer2OwnershipEvent, context: Context<Message>): ReportsState {
   const { config, networkState } = state
   const serviceEvent = toLayer2KubernetesEvent(message, config.nodeName, networkState.handOverReason)
   if (serviceEvent !== undefined) recordEvent(state, serviceEvent)
@@ -244,8 +244,8 @@ function checkFindings(before: ReportsState, context: Context<Message>): Reports
   const own = diagnoseUnreachableServices(state.baselines, state.unreachable, networkState, config.nodeName, nowMs)
   const { baselines } = own
   const findings = [
-    ...toSplitBrainFindings(splits, services, networkState),
-    ...findServicesWithSilentLeader(services, networkState),
+    ...listSplitBrainServiceProblems(splits, services, networkState),
+    ...findServicesWithoutArpOrNdpReply(services, networkState),
     ...own.findings,
     ...state.withoutSession,
     // A ServiceReport has a size limit. Sort by Service, so that all speakers report the same Services if the limit is reached.

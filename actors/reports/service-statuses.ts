@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from "node:util"
-import { NamesByKeyIndex, setOrDelete, drainSet } from "../../common/collections.ts"
+import { ObjectNamesByKeyIndex, setOrDelete, takeAllFromSet } from "../../common/collections.ts"
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type { DesiredPeersWithoutRoutes, DesiredPeersUpdate, RoutesForPrefix } from "../session/messages.ts"
-import type { ReportedService, ReportedServicesHeader, ReportedServicesUpdate } from "./messages.ts"
+import type { AnnounceableService, AnnounceableServicesMetadata, AnnounceableServicesUpdate } from "./messages.ts"
 
 type Kind = DesiredServiceStatuses["kind"]
 type Sender = Pick<Context<never>, "send">
 
 /** Keeps a copy of this node's Services and BGP routes, and derives the ServiceL2Status and ServiceBGPStatus objects from it. */
 export class AnnouncementStatusTracker {
-  readonly #services = new DesiredStateReplica<ReportedServicesHeader, ServiceKey, ReportedService>()
+  readonly #services = new DesiredStateReplica<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>()
   readonly #routes = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
-  readonly #byAddress = new NamesByKeyIndex<string>()
-  readonly #byPrefix = new NamesByKeyIndex<string>()
+  readonly #byAddress = new ObjectNamesByKeyIndex<string>()
+  readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
   /**
    * The last status that `takeChanges` returned for each Service, by protocol (layer 2 or BGP). A protocol has no entry until
@@ -24,7 +24,7 @@ export class AnnouncementStatusTracker {
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
-  get services(): ReadonlyMap<ServiceKey, ReportedService> | undefined {
+  get services(): ReadonlyMap<ServiceKey, AnnounceableService> | undefined {
     return this.#services.header && this.#services.entries
   }
 
@@ -36,7 +36,7 @@ export class AnnouncementStatusTracker {
    * Applies an update to this actor's copy of the Services, and returns the keys of the changed Services. Returns undefined if
    * the update carries only a version number, or if an earlier update was missed.
    */
-  applyServices({ update }: ReportedServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
+  applyServices({ update }: AnnounceableServicesUpdate, context: Sender): readonly ServiceKey[] | undefined {
     const previous = this.#services.apply(update, context)
     for (const [key, before] of previous ?? []) {
       const after = this.#services.entries.get(key)
@@ -71,7 +71,7 @@ export class AnnouncementStatusTracker {
    * Returns the BGP peers to which the Service's prefixes are advertised, whether or not their sessions are up. As in MetalLB,
    * if several Services share a prefix, each of them lists the peers of all.
    */
-  listPeers(service: ReportedService | undefined): DesiredPeersWithoutRoutes {
+  listPeers(service: AnnounceableService | undefined): DesiredPeersWithoutRoutes {
     const routes = listPrefixes(service).flatMap((prefix) => this.#routes.entries.get(prefix) ?? [])
     return (this.peers ?? []).filter(({ name }) =>
       routes.some(({ peers }) => peers.length === 0 || peers.includes(name)),
@@ -87,7 +87,7 @@ export class AnnouncementStatusTracker {
     if (header === undefined) return []
     // Until the layer 2 address table exists, ServiceL2Status cannot be computed. Keep the Services marked as changed until
     // then.
-    const dirty = header.hasLayer2Table ? drainSet(this.#dirty) : [...this.#dirty]
+    const dirty = header.hasLayer2Table ? takeAllFromSet(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {
       if (!isKnown[kind]) return []
@@ -107,7 +107,7 @@ export class AnnouncementStatusTracker {
     })
   }
 
-  #buildStatus(kind: Kind, service: ReportedService | undefined): readonly string[] | undefined {
+  #buildStatus(kind: Kind, service: AnnounceableService | undefined): readonly string[] | undefined {
     if (kind === "bgp") {
       const names = this.listPeers(service).map(({ name }) => name)
       return names.length === 0 ? undefined : names.sort()
@@ -118,5 +118,5 @@ export class AnnouncementStatusTracker {
   }
 }
 
-const listPrefixes = (service: ReportedService | undefined): readonly string[] =>
+const listPrefixes = (service: AnnounceableService | undefined): readonly string[] =>
   service?.bgp?.routes.map(({ prefix }) => prefix) ?? []

@@ -1,10 +1,10 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import { formatSummaryLine } from "../../diagnosis/summary-line.ts"
+import { formatServiceFailureSummary } from "../../diagnosis/summary-line.ts"
 import { summarizeBgpSessionDown } from "../../diagnosis/session-error.ts"
 import { reachableCondition } from "../../decisions/service-conditions.ts"
 import type { DesiredPeersWithoutRoutes, BgpSessionReport } from "../session/messages.ts"
-import type { ReportedService } from "./messages.ts"
+import type { AnnounceableService } from "./messages.ts"
 
 /** The BGP sessions of this node, and since when each has been down. */
 export interface BgpSessionOutages {
@@ -51,8 +51,8 @@ const reportDelayMs = ({ session: { gracefulRestart } }: DesiredPeersWithoutRout
  * delay.
  */
 export function findServicesWithoutBgpSession(
-  services: ReadonlyMap<ServiceKey, ReportedService>,
-  listPeers: (service: ReportedService) => DesiredPeersWithoutRoutes,
+  services: ReadonlyMap<ServiceKey, AnnounceableService>,
+  listPeers: (service: AnnounceableService) => DesiredPeersWithoutRoutes,
   { reports, missingSinceMs }: BgpSessionOutages,
   nowMs: number,
 ): readonly DetectedServiceProblem[] {
@@ -73,7 +73,7 @@ export function findServicesWithoutBgpSession(
     if (first === undefined || !carrying.every(isLost)) return []
     const { name: peer, session } = first
     const report = reports.find(({ name }) => name === peer) ?? session
-    const message = formatSummaryLine(service, summarizeBgpSessionDown(ips, { ...report, peer }))
+    const message = formatServiceFailureSummary(service, summarizeBgpSessionDown(ips, { ...report, peer }))
     return [{ service, uid, reason: "NoSession", message, nodes: bgp.bgpOnlyNodeCount }]
   })
 }

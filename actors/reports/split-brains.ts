@@ -1,8 +1,8 @@
 import type { DetectedServiceProblem } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
-import type { Layer2Event } from "../layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../layer2/messages.ts"
 import { splitBrainCondition } from "../../decisions/service-conditions.ts"
-import type { ReportedService, Layer2NetworkState } from "./messages.ts"
+import type { AnnounceableService, Layer2NetworkState } from "./messages.ts"
 import { describeWitnessSplitBrain, describeGossipSplitBrain, type SplitBrainRecord } from "./split-texts.ts"
 
 /** The current split brains, by reason, address and node. */
@@ -18,7 +18,7 @@ const getSplitKey = ({ reason, ip, node }: Pick<SplitBrainRecord, "reason" | "ip
 /** Records a layer 2 event if it is evidence of a split brain. */
 export function recordSplitBrain(
   splitBrains: SplitBrainRecords,
-  { event, interface: name, mac: ownMac }: Layer2Event,
+  { event, interface: name, mac: ownMac }: Layer2OwnershipEvent,
   { liveMembers }: Layer2NetworkState,
   self: string,
   nowMs: number,
@@ -71,9 +71,9 @@ export function refreshSplitBrainRecords(
 }
 
 /** Returns a problem report for each Service with an address that two nodes announce (a split brain). */
-export function toSplitBrainFindings(
+export function listSplitBrainServiceProblems(
   splitBrains: SplitBrainRecords,
-  services: ReadonlyMap<ServiceKey, ReportedService>,
+  services: ReadonlyMap<ServiceKey, AnnounceableService>,
   networkState: Layer2NetworkState,
 ): readonly DetectedServiceProblem[] {
   const yielded = new Set(networkState.yielded)
@@ -90,7 +90,7 @@ export function toSplitBrainFindings(
  * Returns undefined unless this node is still holding back one of the Service's addresses in favor of another node.
  */
 function buildFindingFromCondition(
-  { conditions, ips }: ReportedService,
+  { conditions, ips }: AnnounceableService,
   yielded: ReadonlySet<string>,
 ): Pick<DetectedServiceProblem, "reason" | "message"> | undefined {
   const present = conditions?.[splitBrainCondition.type]

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import {
   type ClusterApi,
   type DesiredServiceConditions,
-  type ReceivedServiceReport,
+  type ReceivedServiceProblemReport,
   speakerReportTtlMs,
 } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceFacts, ServiceKey } from "../../config/facts.ts"
@@ -10,7 +10,7 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import { type KubernetesWatchMessage, kubernetesWatchActor } from "../api.ts"
 import {
   splitBrainCondition,
-  type SpeakerFinding,
+  type SpeakerProblemReport,
   type ServiceConditionDefinition,
   decideServiceCondition,
   reachableCondition,
@@ -23,7 +23,7 @@ export interface ServiceConditionsConfig {
 type Message = KubernetesWatchMessage | { readonly kind: "reconcile" }
 
 interface ReceivedReport {
-  readonly report: ReceivedServiceReport
+  readonly report: ReceivedServiceProblemReport
   readonly atMs: number
   readonly isFresh: boolean
 }
@@ -102,7 +102,7 @@ function updateService(
 
 function onReports(
   state: ServiceConditionsState,
-  reports: readonly ReceivedServiceReport[],
+  reports: readonly ReceivedServiceProblemReport[],
   context: Context<Message>,
 ): void {
   const { received, hasListedReports } = state
@@ -165,7 +165,7 @@ function decideConditions(
     const known = services.get(key)
     const reported = claims.get(key) ?? []
     const uid = known?.uid ?? reported[0]?.uid
-    const matching: readonly SpeakerFinding[] = reported.filter((claim) => claim.uid === uid)
+    const matching: readonly SpeakerProblemReport[] = reported.filter((claim) => claim.uid === uid)
     const condition = decideServiceCondition(kind, known?.conditions[kind.type], matching)
     if (uid !== undefined && condition !== undefined) wanted.set(key, { uid, condition })
   }

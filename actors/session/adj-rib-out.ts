@@ -3,13 +3,13 @@ import { routeRefreshSubtype } from "../../protocols/bgp/iana.ts"
 import { afiSafiByFamily } from "../../protocols/bgp/family.ts"
 import {
   diffRibOut,
-  type RibOutUpdate,
+  type OutgoingBgpUpdate,
   buildBgpUpdates,
   type UnadvertisableRoute,
-  type RibOutContext,
+  type OutgoingUpdateParameters,
   type RibOutSnapshot,
 } from "../../protocols/bgp/rib-out.ts"
-import { resendMarkerAttributeKey } from "../../protocols/bgp/rib-view.ts"
+import { routeNeedsResendMarker } from "../../protocols/bgp/rib-view.ts"
 import { buildEndOfRib } from "../../protocols/bgp/update.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { BgpConnection } from "./connection.ts"
@@ -17,14 +17,14 @@ import type { RouteGroup } from "./messages.ts"
 
 /** Routes sent to this peer, and pending UPDATEs (RFC 4271 §3.2). Exists while the session is established. */
 export interface AdjRibOut {
-  readonly context: RibOutContext
+  readonly context: OutgoingUpdateParameters
   /**
    * Maps each sent prefix to a string that identifies its path attributes. The map is mutated in place, because copying it for
    * each UPDATE would be too slow.
    */
   readonly sent: Map<string, string>
   /** The UPDATEs that remain to be sent. Absent if there are none. */
-  readonly pending?: Iterator<RibOutUpdate>
+  readonly pending?: Iterator<OutgoingBgpUpdate>
   /** True while the socket's buffer is full, until the connection reports `drained`. */
   readonly isBlocked: boolean
   /** Families that get an End-of-RIB marker after the pending UPDATEs. */
@@ -48,7 +48,7 @@ export interface AdjRibOut {
   readonly sentBaseline?: RibOutSnapshot
 }
 
-export interface UpdateBatchResult {
+export interface SentBgpUpdateBatchResult {
   readonly ribOut: AdjRibOut
   readonly updatesSent: number
   /** True if UPDATEs remain for another batch. */
@@ -58,7 +58,7 @@ export interface UpdateBatchResult {
 /** The number of UPDATEs in a batch, about 250 KB. Other sessions of the thread run between batches. */
 const updatesPerBatch = 64
 
-export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
+export const createAdjRibOut = (context: OutgoingUpdateParameters, endOfRibDue: readonly IpFamily[]): AdjRibOut => ({
   context,
   sent: new Map(),
   isBlocked: false,
@@ -70,7 +70,7 @@ export const createAdjRibOut = (context: RibOutContext, endOfRibDue: readonly Ip
 })
 
 /** Sets the desired routes, and recomputes the pending UPDATEs from the routes already sent. */
-export function setDesiredRoutes(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
+export function setRoutesToAdvertise(ribOut: AdjRibOut, routes: readonly RouteGroup[]): AdjRibOut {
   const { context, sent } = ribOut
   const diff = diffRibOut(routes, sent, context, ribOut.sentBaseline)
   const { refused, wanted, baseline } = diff
@@ -96,7 +96,7 @@ export function markRoutesForRefresh(
 ): AdjRibOut {
   const { sent, refreshEndDue } = ribOut
   for (const prefix of sent.keys())
-    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, resendMarkerAttributeKey)
+    if (prefix.includes(":") === (family === "ipv6")) sent.set(prefix, routeNeedsResendMarker)
   const { sentBaseline: _, ...rest } = ribOut
   if (!isEnhanced) return rest
   connection.send({ kind: "route-refresh", ...afiSafiByFamily[family], subtype: routeRefreshSubtype.begin })
@@ -104,7 +104,7 @@ export function markRoutesForRefresh(
 }
 
 /** Sends one batch of pending UPDATEs. Stops early if the socket's buffer is full. */
-export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): UpdateBatchResult {
+export function sendUpdateBatch(ribOut: AdjRibOut, connection: BgpConnection): SentBgpUpdateBatchResult {
   const { pending, sent, endOfRibDue, refreshEndDue } = ribOut
   if (pending === undefined || ribOut.isBlocked) return { ribOut, updatesSent: 0, hasMore: false }
   let updatesSent = 0

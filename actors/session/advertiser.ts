@@ -1,9 +1,9 @@
 import { encodeRouterAdvertisement } from "../../protocols/ndp/router-advertisement.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import type { DesiredPeer } from "./messages.ts"
+import type { DesiredBgpPeer } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
-import { isUnnumbered } from "./transport.ts"
+import { isUnnumberedBgpPeer } from "./transport.ts"
 
 /** The interface on which to send Router Advertisements. FRR discovers unnumbered neighbors through them. */
 export interface RouterAdvertiserConfig {
@@ -66,19 +66,19 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
 }
 
 /** The actors that send IPv6 Router Advertisements, by interface name. */
-export type RouterAdvertisers = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
+export type RouterAdvertisersByInterface = ReadonlyMap<string, ActorRef<RouterAdvertiserMessage>>
 
 /**
  * Runs one actor that sends IPv6 Router Advertisements on each interface with an unnumbered BGP peer. Stops the actors of other
  * interfaces.
  */
 export function reconcileRouterAdvertisers<M>(
-  advertisers: RouterAdvertisers,
-  peers: readonly DesiredPeer[],
+  advertisers: RouterAdvertisersByInterface,
+  peers: readonly DesiredBgpPeer[],
   context: Context<M>,
-): RouterAdvertisers {
+): RouterAdvertisersByInterface {
   if (context.environment.network.sendToAllNodes === undefined) return advertisers
-  const devices = new Set(peers.flatMap(({ session }) => (isUnnumbered(session) ? [session.address] : [])))
+  const devices = new Set(peers.flatMap(({ session }) => (isUnnumberedBgpPeer(session) ? [session.address] : [])))
   const next = new Map<string, ActorRef<RouterAdvertiserMessage>>()
   for (const [device, ref] of advertisers) {
     if (devices.has(device)) next.set(device, ref)

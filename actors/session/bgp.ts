@@ -1,31 +1,31 @@
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCease } from "../../protocols/bgp/notification.ts"
+import { createCeaseNotification } from "../../protocols/bgp/notification.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Actor, Context, ActorExit } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
-import { type RouterAdvertisers, reconcileRouterAdvertisers } from "./advertiser.ts"
+import { type RouterAdvertisersByInterface, reconcileRouterAdvertisers } from "./advertiser.ts"
 import type {
   BgpCommand,
   BgpReport,
-  DesiredPeer,
+  DesiredBgpPeer,
   KernelRoutesReport,
-  BfdPathStates,
+  BfdStatesByBgpPeer,
   BgpSessionReport,
 } from "./messages.ts"
-import { type KernelRoutesEvent, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
+import { type KernelRoutesReportMessage, kernelRoutesActor, type KernelRoutesMessage } from "./kernel-routes.ts"
 import type { ImportedPeerRoutes } from "./kernel-plan.ts"
-import type { BgpListenerEvent } from "./listener.ts"
+import type { BgpListenerReportMessage } from "./listener.ts"
 import { type BgpListenersById, reconcileBgpListeners } from "./listeners.ts"
 import { emptyRoutesReport } from "./routes-report.ts"
 import { bgpPeerActor } from "./peer.ts"
 import type { BgpPeerActorMessage, BgpPeerActorEvent } from "./peer-state.ts"
-import { DesiredPeerTable } from "./peer-table.ts"
-import { defaultConnectBackoff, type ConnectBackoff } from "./settings.ts"
+import { DesiredBgpPeerTable } from "./peer-table.ts"
+import { defaultConnectBackoff, type BgpConnectBackoff } from "./settings.ts"
 
 /** Options of the BGP thread. */
 export interface BgpActorConfig {
   /** Back-off between connection attempts. Default: MetalLB's. */
-  readonly retry?: ConnectBackoff
+  readonly retry?: BgpConnectBackoff
   /**
    * The time that peers get to find other routes before this node withdraws its own in a shutdown or drain (RFC 8326).
    * Default: 300 ms.
@@ -36,8 +36,8 @@ export interface BgpActorConfig {
 type Message =
   | BgpCommand
   | BgpPeerActorEvent
-  | BgpListenerEvent
-  | KernelRoutesEvent
+  | BgpListenerReportMessage
+  | KernelRoutesReportMessage
   | { readonly kind: "kernel-started" }
   | { readonly kind: "listener-started"; readonly id: string }
   | { readonly kind: "peer-started"; readonly name: string }
@@ -47,7 +47,7 @@ type Message =
 
 interface PeerEntry {
   readonly ref: ActorRef<BgpPeerActorMessage>
-  readonly desired: DesiredPeer
+  readonly desired: DesiredBgpPeer
   /** True while the peer's actor is running, as far as its start and exit notifications show. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
@@ -60,15 +60,15 @@ interface PeerEntry {
 }
 
 interface BgpState {
-  readonly retry: ConnectBackoff
+  readonly retry: BgpConnectBackoff
   readonly drainMs: number
   readonly peers: ReadonlyMap<string, PeerEntry>
-  readonly table: DesiredPeerTable
+  readonly table: DesiredBgpPeerTable
   readonly listeners: BgpListenersById
-  readonly advertisers: RouterAdvertisers
+  readonly advertisers: RouterAdvertisersByInterface
   /** The actor that installs imported routes. Absent if this thread does not change the kernel's routing. */
   readonly kernel?: { readonly ref: ActorRef<KernelRoutesMessage>; readonly report?: KernelRoutesReport }
-  readonly paths: BfdPathStates
+  readonly paths: BfdStatesByBgpPeer
   readonly subscribers: readonly ActorRef<BgpReport>[]
   readonly lastReportMs: number
   /** The callers that wait for the shutdown to complete. Once this is set, peer updates are ignored. */
@@ -102,7 +102,7 @@ export const bgpActor: Actor<BgpActorConfig, BgpState, Message> = {
       retry: config.retry ?? defaultConnectBackoff,
       drainMs: config.drainMs ?? defaultDrainMs,
       peers: new Map(),
-      table: new DesiredPeerTable(),
+      table: new DesiredBgpPeerTable(),
       listeners: new Map(),
       advertisers: new Map(),
       paths: {},
@@ -166,7 +166,7 @@ export const bgpActor: Actor<BgpActorConfig, BgpState, Message> = {
   },
 }
 
-function setPeers(state: BgpState, desired: readonly DesiredPeer[], context: BgpContext): BgpState {
+function setPeers(state: BgpState, desired: readonly DesiredBgpPeer[], context: BgpContext): BgpState {
   const peers = new Map(state.peers)
   for (const peer of desired) {
     const known = peers.get(peer.name)
@@ -225,7 +225,7 @@ function syncKernelRoutes(state: BgpState, context: BgpContext): BgpState {
 
 const reconcileListenersAndAdvertisers = (
   state: BgpState,
-  desired: readonly DesiredPeer[],
+  desired: readonly DesiredBgpPeer[],
   context: BgpContext,
 ): BgpState => {
   const getPeerRef = (name: string): ActorRef<BgpPeerActorMessage> | undefined => state.peers.get(name)?.ref
@@ -238,7 +238,7 @@ const reconcileListenersAndAdvertisers = (
 }
 
 function sendPathState(
-  paths: BfdPathStates,
+  paths: BfdStatesByBgpPeer,
   name: string,
   ref: ActorRef<BgpPeerActorMessage>,
   context: BgpContext,
@@ -259,7 +259,7 @@ type CloseRequest = Extract<BgpPeerActorMessage, { readonly kind: "close" | "clo
 
 const deconfigured: CloseRequest = {
   kind: "close",
-  notification: createCease(ceaseSubcode.peerDeconfigured),
+  notification: createCeaseNotification(ceaseSubcode.peerDeconfigured),
   drainMs: 0,
 }
 
@@ -310,7 +310,7 @@ function onClosed(state: BgpState, name: string, context: BgpContext): BgpState 
 }
 
 function shutDown(state: BgpState, replyTo: ActorRef<{ readonly kind: "shut-down" }>, context: BgpContext): BgpState {
-  const notification = createCease(ceaseSubcode.administrativeShutdown, shutdownText)
+  const notification = createCeaseNotification(ceaseSubcode.administrativeShutdown, shutdownText)
   const shutdownRequest: CloseRequest = { kind: "close", notification, drainMs: state.drainMs }
   let next = reconcileListenersAndAdvertisers({ ...state, shutdown: [...(state.shutdown ?? []), replyTo] }, [], context)
   for (const [name, peer] of state.peers)

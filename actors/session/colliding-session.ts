@@ -13,7 +13,7 @@ import type { BgpConnection } from "./connection.ts"
  * The session on an inbound connection that arrived while this node was also connecting. It exists until the collision is
  * resolved (RFC 4271 §6.8, `protocols/bgp/collision.ts`).
  */
-export interface CollidingSession {
+export interface CollidingBgpSession {
   readonly session: BgpSession
   /** The ID of this session's TCP connection. It is a key of the map `BgpPeerActorState.open`. */
   readonly connection: number
@@ -26,18 +26,18 @@ const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
   keepalive: "second-keepalive",
 }
 
-/** The message that tells a peer actor that the hold or keepalive timer of its `CollidingSession` has expired. */
+/** The message that tells a peer actor that the hold or keepalive timer of its `CollidingBgpSession` has expired. */
 export interface CollidingSessionTimerMessage {
   readonly kind: "second-timer"
   readonly timer: CollidingSessionTimer
 }
 
 /** Creates the session for a colliding inbound connection, in the Active state. */
-export const createCollidingSession = (
+export const createCollidingBgpSession = (
   config: BgpSessionConfig,
   wasEstablished: boolean,
   connection: number,
-): CollidingSession => ({
+): CollidingBgpSession => ({
   session: { ...createBgpSession({ ...config, passive: true }), isStarted: true, wasEstablished, state: "active" },
   connection,
 })
@@ -46,12 +46,12 @@ export const createCollidingSession = (
  * Passes an event to the state machine of the second connection in a connection collision. Returns the updated session, or
  * undefined if the event has closed it.
  */
-export function stepCollidingSession(
-  { session: before, connection: number }: CollidingSession,
+export function stepCollidingBgpSession(
+  { session: before, connection: number }: CollidingBgpSession,
   event: BgpFsmEvent,
   connection: BgpConnection | undefined,
   context: Context<CollidingSessionTimerMessage>,
-): CollidingSession | undefined {
+): CollidingBgpSession | undefined {
   const [session, effects] = step(before, event, context.environment.random.u32())
   let isClosed = false
   for (const effect of effects) isClosed = perform(effect, connection, context) || isClosed

@@ -1,15 +1,15 @@
-import { resolveCollision } from "../../protocols/bgp/collision.ts"
+import { resolveBgpConnectionCollision } from "../../protocols/bgp/collision.ts"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCease } from "../../protocols/bgp/notification.ts"
+import { createCeaseNotification } from "../../protocols/bgp/notification.ts"
 import {
   type BgpFsmEffect,
   type BgpFsmEvent,
-  restartSessionTimers,
+  buildBgpTimerRestartEffects,
   type BgpSession,
-  backoffResetUptimeMs,
+  bgpUptimeToResetBackoffMs,
 } from "../../protocols/bgp/session.ts"
 import { type BgpConnection, adoptInboundBgpConnection } from "./connection.ts"
-import type { InboundConnection } from "./incoming.ts"
+import type { InboundBgpConnection } from "./incoming.ts"
 import {
   stepBgpSession,
   createConnectionHandlers,
@@ -21,9 +21,9 @@ import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorSta
 import { listCapabilities } from "./report.ts"
 import {
   cancelCollidingSessionTimers,
-  createCollidingSession,
-  type CollidingSession,
-  stepCollidingSession,
+  createCollidingBgpSession,
+  type CollidingBgpSession,
+  stepCollidingBgpSession,
 } from "./colliding-session.ts"
 
 /**
@@ -42,12 +42,12 @@ export const dispatchBgpSessionEvent = (
  */
 export function onInboundConnection(
   state: BgpPeerActorState,
-  incoming: InboundConnection,
+  incoming: InboundBgpConnection,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { session } = state
   if (session === undefined || state.isClosing || session.state === "idle") {
-    incoming.refuse(createCease(ceaseSubcode.connectionRejected))
+    incoming.refuse(createCeaseNotification(ceaseSubcode.connectionRejected))
     return state
   }
   if (session.state !== "established") return adopt(state, session, incoming, context)
@@ -60,7 +60,7 @@ export function onInboundConnection(
     return adopt(ended, ended.session ?? session, incoming, context)
   }
   // An established session wins a collision (RFC 4271 §6.8).
-  incoming.refuse(createCease(ceaseSubcode.collision))
+  incoming.refuse(createCeaseNotification(ceaseSubcode.collision))
   return state
 }
 
@@ -73,12 +73,13 @@ const hasRestarted = (
   { sinceMs }: BgpPeerActorState,
   { negotiated }: BgpSession,
   { environment }: BgpPeerActorContext,
-): boolean => negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= backoffResetUptimeMs
+): boolean =>
+  negotiated?.gracefulRestart !== undefined && environment.clock.wallMs() - sinceMs >= bgpUptimeToResetBackoffMs
 
 function adopt(
   state: BgpPeerActorState,
   session: BgpSession,
-  incoming: InboundConnection,
+  incoming: InboundBgpConnection,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { second } = state
@@ -99,7 +100,7 @@ function adopt(
   const withoutSecond = second === undefined ? state : dropSecond(state, context)
   const next = {
     ...withAddedBgpConnection(withoutSecond, id, connection),
-    second: createCollidingSession(session.config, session.wasEstablished, id),
+    second: createCollidingBgpSession(session.config, session.wasEstablished, id),
   }
   return dispatchCollidingSessionEvent(next, opened, context)
 }
@@ -111,7 +112,7 @@ export function dispatchCollidingSessionEvent(
 ): BgpPeerActorState {
   const { second: before, ...rest } = state
   if (before === undefined) return state
-  const second = stepCollidingSession(before, event, state.open.get(before.connection), context)
+  const second = stepCollidingBgpSession(before, event, state.open.get(before.connection), context)
   if (second === undefined) return rest
   const opens = event.kind === "open" ? { ...state.opens, received: listCapabilities(event.open) } : state.opens
   return settleCollision({ ...rest, second, opens }, context)
@@ -121,7 +122,7 @@ function settleCollision(state: BgpPeerActorState, context: BgpPeerActorContext)
   const { session, second, isInbound = false } = state
   if (second === undefined || session === undefined) return state
   if (!session.isStarted) return dropSecond(state, context)
-  switch (resolveCollision(session, second.session, isInbound)) {
+  switch (resolveBgpConnectionCollision(session, second.session, isInbound)) {
     case "both":
       return state
     case "first":
@@ -140,14 +141,14 @@ function dropSecond(state: BgpPeerActorState, context: BgpPeerActorContext): Bgp
 }
 
 function closeCollided(connection: BgpConnection | undefined): void {
-  connection?.send(createCease(ceaseSubcode.collision))
+  connection?.send(createCeaseNotification(ceaseSubcode.collision))
   connection?.finish()
 }
 
 /** Resolves a collision in favor of the second connection, and closes the first. */
 function replaceFirst(
   state: BgpPeerActorState,
-  second: CollidingSession,
+  second: CollidingBgpSession,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { session: before, second: _, ...rest } = state
@@ -160,7 +161,7 @@ function replaceFirst(
   const session: BgpSession = { ...second.session, config, failures }
   const effects: readonly BgpFsmEffect[] = [
     { kind: "cancel-timers" },
-    ...restartSessionTimers(session, context.environment.random.u32()),
+    ...buildBgpTimerRestartEffects(session, context.environment.random.u32()),
     { kind: "state-changed", from: before.state, to: session.state },
   ]
   const next: BgpPeerActorState = { ...rest, session, connection: second.connection, isInbound: true }

@@ -13,8 +13,8 @@ import type {
   TcpConnectOptions,
   ActorEnvironment,
 } from "../../supervision/environment.ts"
-import type { SentAndReceivedCounters } from "./counters.ts"
-import type { InboundConnection } from "./incoming.ts"
+import type { BgpSentAndReceivedCounters } from "./counters.ts"
+import type { InboundBgpConnection } from "./incoming.ts"
 import { describeNetworkError } from "./network-error.ts"
 
 /** A TCP connection to a BGP peer. It decodes the received bytes into events for the BGP state machine. */
@@ -67,7 +67,7 @@ const lingerMs = 1_000
 const sendHoldMinutes = 8
 
 export interface BgpConnectionOptions {
-  readonly counters: SentAndReceivedCounters
+  readonly counters: BgpSentAndReceivedCounters
   /** If false, the content of received UPDATEs is discarded, and they are only counted. */
   readonly shouldKeepUpdates: boolean
 }
@@ -89,7 +89,7 @@ export const openBgpConnection = (
 /** Takes over a connection that the peer has opened, and returns the first event for the session. */
 export function adoptInboundBgpConnection(
   environment: ActorEnvironment,
-  incoming: InboundConnection,
+  incoming: InboundBgpConnection,
   options: BgpConnectionOptions,
   on: BgpConnectionHandlers,
 ): { readonly connection: BgpConnection; readonly opened: BgpFsmEvent } {

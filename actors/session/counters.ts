@@ -26,12 +26,12 @@ export class BgpMessageCounter {
   }
 }
 
-export interface SentAndReceivedCounters {
+export interface BgpSentAndReceivedCounters {
   readonly sent: BgpMessageCounter
   readonly received: BgpMessageCounter
 }
 
-export const createSentAndReceivedCounters = (): SentAndReceivedCounters => ({
+export const createBgpSentAndReceivedCounters = (): BgpSentAndReceivedCounters => ({
   sent: new BgpMessageCounter(),
   received: new BgpMessageCounter(),
 })

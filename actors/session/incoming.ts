@@ -9,7 +9,7 @@ import type {
 } from "../../supervision/environment.ts"
 
 /** An accepted connection. It buffers input until a session adopts it. */
-export interface InboundConnection {
+export interface InboundBgpConnection {
   readonly remote: Endpoint
   /**
    * Hands the TCP connection over to a BGP session. Call it only once. `on.opened` is not called, because the connection is
@@ -34,7 +34,7 @@ const lingerMs = 1_000
 export function createInboundTcpHandlers(
   environment: ActorEnvironment,
   tcp: TcpConnection,
-  onOpen: (incoming: InboundConnection) => void,
+  onOpen: (incoming: InboundBgpConnection) => void,
 ): TcpHandlers {
   let handlers: TcpHandlers | undefined
   let buffered: Uint8Array[] = []
@@ -48,7 +48,7 @@ export function createInboundTcpHandlers(
     if (closure !== undefined) handlers?.closed(closure.error)
   }
 
-  const incoming: InboundConnection = {
+  const incoming: InboundBgpConnection = {
     remote: tcp.remote,
     take(on) {
       stopWaiting()

@@ -1,4 +1,4 @@
-import { selectBestPaths, type PathCandidate } from "../../protocols/bgp/best-path.ts"
+import { selectBestPaths, type BestPathCandidate } from "../../protocols/bgp/best-path.ts"
 import type { ReceivedRoute } from "../../protocols/bgp/rib-in.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -81,9 +81,9 @@ export function planKernelRoutes(
 ): KernelRoutingPlan {
   const candidates = new Map<
     string,
-    { readonly table: number; readonly prefix: string; readonly paths: PathCandidate[] }
+    { readonly table: number; readonly prefix: string; readonly paths: BestPathCandidate[] }
   >()
-  const hops = new Map<PathCandidate, NextHop>()
+  const hops = new Map<BestPathCandidate, NextHop>()
   let unreachable = 0
   let unreachableError: string | undefined
   for (const { peer, table, isExternal, peerRouterId, device, routes } of imports) {

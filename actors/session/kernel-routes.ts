@@ -19,10 +19,10 @@ import {
 import type { KernelRoutesReport } from "./messages.ts"
 
 export interface KernelRoutesConfig {
-  readonly parent: ActorRef<KernelRoutesEvent>
+  readonly parent: ActorRef<KernelRoutesReportMessage>
 }
 
-export interface KernelRoutesEvent {
+export interface KernelRoutesReportMessage {
   readonly kind: "kernel"
   readonly report: KernelRoutesReport
 }

@@ -3,7 +3,7 @@ import { getIpFamily, parseIp } from "../../protocols/ip.ts"
 import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpAuthenticationKey, TcpListenOptions, TcpListener } from "../../supervision/environment.ts"
-import { type InboundConnection, createInboundTcpHandlers } from "./incoming.ts"
+import { type InboundBgpConnection, createInboundTcpHandlers } from "./incoming.ts"
 import type { BgpListenerReport } from "./messages.ts"
 import { describeNetworkError } from "./network-error.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
@@ -19,10 +19,10 @@ import type { BgpPeerActorMessage } from "./peer-state.ts"
 export interface BgpListenerConfig {
   readonly id: string
   readonly at: Pick<TcpListenOptions, "address" | "port" | "device">
-  readonly parent: ActorRef<BgpListenerEvent>
+  readonly parent: ActorRef<BgpListenerReportMessage>
 }
 
-export interface BgpListenerEvent {
+export interface BgpListenerReportMessage {
   readonly kind: "listener"
   readonly id: string
   readonly report: BgpListenerReport
@@ -42,7 +42,7 @@ export type BgpListenerMessage =
   | { readonly kind: "admit"; readonly admissions: readonly AllowedInboundPeer[] }
   | {
       readonly kind: "accepted"
-      readonly incoming: InboundConnection
+      readonly incoming: InboundBgpConnection
       readonly secure: (minimumTtl: number) => string | undefined
     }
   | { readonly kind: "failed"; readonly error: string }
@@ -211,7 +211,7 @@ function onAccept(
 /** Closes an inbound connection. No NOTIFICATION is sent, so that an unknown host learns nothing about this speaker. */
 function refuse(
   state: ListenerState,
-  incoming: InboundConnection,
+  incoming: InboundBgpConnection,
   error: string,
   { environment, log }: Context<BgpListenerMessage>,
 ): ListenerState {

@@ -8,9 +8,9 @@ import {
   type BgpListenerMessage,
   getWildcardAddress,
 } from "./listener.ts"
-import type { DesiredPeer, BgpListenerReport } from "./messages.ts"
+import type { DesiredBgpPeer, BgpListenerReport } from "./messages.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
-import { computeMinimumTtl } from "./transport.ts"
+import { computeTtlSecurityMinimum } from "./transport.ts"
 
 export interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
@@ -24,7 +24,7 @@ type DesiredListener = Pick<BgpListenerConfig, "id" | "at"> & { readonly admissi
 
 /** Returns one listener for each family, port and VRF on which a peer may connect. */
 function listDesiredListeners(
-  peers: readonly DesiredPeer[],
+  peers: readonly DesiredBgpPeer[],
   getPeerRef: (name: string) => ActorRef<BgpPeerActorMessage> | undefined,
 ): ReadonlyMap<string, DesiredListener> {
   const byId = new Map<string, DesiredListener>()
@@ -44,7 +44,7 @@ function listDesiredListeners(
         name,
         address,
         key: omitUndefined({ md5Password: password, authentication }),
-        minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
+        minimumTtl: ttlSecurityHops === undefined ? undefined : computeTtlSecurityMinimum(ttlSecurityHops),
         ref,
       }),
     )
@@ -55,7 +55,7 @@ function listDesiredListeners(
 /** Starts and stops listeners to match the peers, and sends each its allowed peers. */
 export function reconcileBgpListeners<M>(
   listeners: BgpListenersById,
-  peers: readonly DesiredPeer[],
+  peers: readonly DesiredBgpPeer[],
   getPeerRef: (name: string) => ActorRef<BgpPeerActorMessage> | undefined,
   context: Context<M>,
   started: (id: string) => M,

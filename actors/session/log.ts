@@ -1,12 +1,12 @@
 import type { BgpFsmEffect } from "../../protocols/bgp/session.ts"
 import type { UnadvertisableRoute } from "../../protocols/bgp/rib-out.ts"
 import { describeNotification } from "../../protocols/bgp/notification.ts"
-import { describeDownReason } from "../../protocols/bgp/down-reason.ts"
+import { describeBgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { Log } from "../../supervision/actor.ts"
-import type { DesiredPeer } from "./messages.ts"
+import type { DesiredBgpPeer } from "./messages.ts"
 
 /** Returns MetalLB's log fields for a peer. */
-const buildLogFields = ({ session }: DesiredPeer): Record<string, unknown> => ({
+const buildLogFields = ({ session }: DesiredBgpPeer): Record<string, unknown> => ({
   peer: session.address,
   localASN: session.myASN,
   peerASN: session.peerASN,
@@ -14,7 +14,7 @@ const buildLogFields = ({ session }: DesiredPeer): Record<string, unknown> => ({
 
 export function logBgpStateChange(
   log: Log,
-  peer: DesiredPeer,
+  peer: DesiredBgpPeer,
   change: Extract<BgpFsmEffect, { kind: "state-changed" }>,
 ): void {
   const { from, to, reason } = change
@@ -24,22 +24,22 @@ export function logBgpStateChange(
     const error = describeNotification(reason.notification)
     log.error("peer sent notification, closing session", { event: "peerNotification", ...buildLogFields(peer), error })
   }
-  const error = describeDownReason(reason)
+  const error = describeBgpSessionDownReason(reason)
   if (from === "established") log.warn("BGP session down", { event: "sessionDown", ...buildLogFields(peer), error })
   else if (reason.kind !== "stopped" && reason.kind !== "restarting")
     log.error("failed to connect to peer", { op: "connect", ...buildLogFields(peer), error })
 }
 
 /** Logs that a session ended before all UPDATEs were sent. The routes are sent again when the session is reestablished. */
-export const logUnsentRoutes = (log: Log, peer: DesiredPeer, error: string): void =>
+export const logUnsentRoutes = (log: Log, peer: DesiredBgpPeer, error: string): void =>
   log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
 
 /** Maximum number of refused prefixes that are logged individually. */
 const maxLoggedRefusals = 10
 
-export function logRefusedRoutes(
+export function logUnadvertisableRoutes(
   log: Log,
-  peer: DesiredPeer,
+  peer: DesiredBgpPeer,
   before: readonly UnadvertisableRoute[],
   now: readonly UnadvertisableRoute[],
 ): void {
@@ -55,5 +55,5 @@ export function logRefusedRoutes(
 }
 
 /** Logs that a peer exceeded its prefix limit. */
-export const logPrefixLimitExceeded = (log: Log, peer: DesiredPeer, maximum: number): void =>
+export const logPrefixLimitExceeded = (log: Log, peer: DesiredBgpPeer, maximum: number): void =>
   log.warn("BGP peer exceeded the prefix limit for imported routes", { op: "import", ...buildLogFields(peer), maximum })

@@ -10,9 +10,9 @@ import type { TcpAoMasterKeyTuple } from "../../supervision/environment.ts"
 export type BgpCommand =
   | DesiredPeersUpdate
   /** Sets all peers and their routes at once, for callers without incremental updates. Sessions of other peers are closed. */
-  | { readonly kind: "peers"; readonly peers: readonly DesiredPeer[] }
+  | { readonly kind: "peers"; readonly peers: readonly DesiredBgpPeer[] }
   /** Tells the BGP backend the current state of each peer's BFD session. */
-  | { readonly kind: "paths"; readonly paths: BfdPathStates }
+  | { readonly kind: "paths"; readonly paths: BfdStatesByBgpPeer }
   | { readonly kind: "subscribe"; readonly subscriber: ActorRef<BgpReport> }
   /** Requests the routes of one peer. The report is empty for an unknown peer. */
   | { readonly kind: "routes"; readonly name: string; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
@@ -29,13 +29,13 @@ export interface DesiredPeersUpdate {
 }
 
 /** The desired BGP sessions, without their routes. */
-export type DesiredPeersWithoutRoutes = readonly Omit<DesiredPeer, "routes">[]
+export type DesiredPeersWithoutRoutes = readonly Omit<DesiredBgpPeer, "routes">[]
 
 /** The distinct routes that Services request for one prefix, ordered by the namespace and name of the Service. */
 export type RoutesForPrefix = readonly AdvertisedRoute[]
 
 /** A BGP session to run, with its routes. */
-export interface DesiredPeer {
+export interface DesiredBgpPeer {
   /** Name of the BGPPeer object. */
   readonly name: string
   readonly session: BgpPeerSettings
@@ -54,9 +54,9 @@ export interface DesiredPeer {
 }
 
 /** BFD state by peer name. */
-export type BfdPathStates = Readonly<Record<string, BfdPathState>>
+export type BfdStatesByBgpPeer = Readonly<Record<string, BgpPeerBfdState>>
 
-export interface BfdPathState {
+export interface BgpPeerBfdState {
   /** The number of times that BFD has detected a failure of the path to the peer. Each increase closes the BGP session. */
   readonly losses: number
   /** True if the BFD session is Up. When BFD comes up, BGP reconnects immediately instead of waiting for its back-off. */
@@ -168,14 +168,14 @@ export interface BgpSessionReport {
   readonly offered?: readonly BgpCapabilityReport[]
   readonly received?: readonly BgpCapabilityReport[]
   /** Negotiated parameters. Present while the session is established. */
-  readonly negotiated?: NegotiatedParametersReport
+  readonly negotiated?: NegotiatedBgpParametersReport
   readonly transport: BgpTransportReport
   /** The counters of routes imported from the peer. Present if route import is configured. */
   readonly imported?: RouteImportReport
   /** BFD state. Present only if FRR runs BFD. */
   readonly bfd?: "up" | "down" | "init" | "admin-down"
   /** The last NOTIFICATION sent or received. It is kept after the session recovers. */
-  readonly lastNotification?: LastNotification
+  readonly lastNotification?: LastBgpNotification
 }
 
 /** Numbers of BGP messages by type. */
@@ -234,7 +234,7 @@ export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
 }
 
 /** The parameters negotiated in the OPEN messages. */
-export interface NegotiatedParametersReport {
+export interface NegotiatedBgpParametersReport {
   readonly peerASN: number
   /** The peer's BGP Identifier, as a dotted quad. */
   readonly peerRouterId: string
@@ -253,7 +253,7 @@ export interface NegotiatedParametersReport {
   readonly restart?: { readonly seconds: number; readonly notifications: boolean }
 }
 
-export interface LastNotification {
+export interface LastBgpNotification {
   readonly direction: "sent" | "received"
   /** The error code (RFC 4271 §4.5). */
   readonly code: number

@@ -3,7 +3,7 @@ import type { NextHop } from "../../protocols/bgp/rib-out.ts"
 import { type IpFamily, getIpFamily, type Ip, parseIp, isLinkLocal } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { BgpPeerSettings } from "./messages.ts"
-import { listSessionFamilies } from "./offer.ts"
+import { listBgpSessionIpFamilies } from "./offer.ts"
 
 interface Facts {
   /** This node's address on the connection. */
@@ -26,7 +26,7 @@ export function selectNextHops(facts: Facts): Readonly<Record<IpFamily, NextHop>
  * then be another address of the interface.
  */
 export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
-  listSessionFamilies(settings).some((family) => family !== getIpFamily(local))
+  listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
 /**
  * Returns true if routes should switch from the next hop `before` to `next`. That requires `next` to be usable, and `before` to

@@ -1,15 +1,15 @@
 import { ceaseSubcode, bgpErrorCode } from "../../protocols/bgp/iana.ts"
-import { toHardReset, createNotification } from "../../protocols/bgp/notification.ts"
+import { wrapInHardResetNotification, createNotification } from "../../protocols/bgp/notification.ts"
 import type { BgpFsmEvent, BgpSession } from "../../protocols/bgp/session.ts"
-import type { BfdPathState } from "./messages.ts"
+import type { BgpPeerBfdState } from "./messages.ts"
 
 /**
  * Converts a BFD state change into events for the BGP state machine (RFC 5882 §4.3). A BGP session may start before BFD is Up,
  * because the peer may not run BFD.
  */
 export function bfdChangeToBgpEvents(
-  before: BfdPathState | undefined,
-  now: BfdPathState,
+  before: BgpPeerBfdState | undefined,
+  now: BgpPeerBfdState,
   session: BgpSession | undefined,
 ): readonly BgpFsmEvent[] {
   if (before === undefined || session === undefined) return []
@@ -29,6 +29,7 @@ const retryEvent: BgpFsmEvent = { kind: "retry-timer" }
  */
 function buildBfdDownEvent({ negotiated }: BgpSession): BgpFsmEvent {
   const plain = createNotification(bgpErrorCode.cease, ceaseSubcode.bfdDown)
-  const { code, subcode, data } = negotiated?.gracefulRestart?.notifications === true ? toHardReset(plain) : plain
+  const { code, subcode, data } =
+    negotiated?.gracefulRestart?.notifications === true ? wrapInHardResetNotification(plain) : plain
   return { kind: "protocol-error", error: { code, subcode, data, reason: "BFD lost the path to the peer" } }
 }

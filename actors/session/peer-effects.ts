@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type BgpFsmEffect, type BgpFsmEvent, step } from "../../protocols/bgp/session.ts"
-import { describeDownReason, type SessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import { describeBgpSessionDownReason, type BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import {
-  setDesiredRoutes,
+  setRoutesToAdvertise,
   type AdjRibOut,
   createAdjRibOut,
   sendUpdateBatch,
@@ -12,11 +12,11 @@ import {
 import { type BgpConnection, type BgpConnectionHandlers, openBgpConnection } from "./connection.ts"
 import { createRouteImportState, buildMaxPrefixesNotification } from "./import-state.ts"
 import { withdrawImportedRoutes, importRoutesFromPeer } from "./peer-imports.ts"
-import { logBgpStateChange, logRefusedRoutes, logUnsentRoutes } from "./log.ts"
+import { logBgpStateChange, logUnadvertisableRoutes, logUnsentRoutes } from "./log.ts"
 import { getCurrentBgpConnection, type BgpPeerActorContext, type BgpPeerActorState } from "./peer-state.ts"
 import { listCapabilities, extractLastNotification } from "./report.ts"
 import { needsNextHopFromInterface, shouldReplaceNextHop } from "./next-hops.ts"
-import { buildRibOutContext } from "./routes.ts"
+import { buildOutgoingUpdateParameters } from "./routes.ts"
 
 /** Passes an event to the state machine and performs its effects, without collision handling. */
 export function stepBgpSession(
@@ -146,9 +146,9 @@ function onStateChanged(
  * Records why the session went down. A connection error also mentions the previous failure, because many routers refuse
  * connections for a while after a NOTIFICATION.
  */
-function withLastError(state: BgpPeerActorState, reason: SessionDownReason | undefined): BgpPeerActorState {
+function withLastError(state: BgpPeerActorState, reason: BgpSessionDownReason | undefined): BgpPeerActorState {
   if (reason === undefined) return state
-  const text = describeDownReason(reason)
+  const text = describeBgpSessionDownReason(reason)
   if (reason.kind !== "connect-failed" && reason.kind !== "connection-lost")
     return { ...state, lastError: text, cause: text }
   return { ...state, lastError: state.cause === undefined ? text : `${text}; before that: ${state.cause}` }
@@ -161,7 +161,7 @@ function establish(state: BgpPeerActorState, context: BgpPeerActorContext): BgpP
   const negotiated = session?.negotiated
   if (local === undefined || negotiated === undefined || desired === undefined) return state
   const { interfaceAddresses = [] } = connection ?? {}
-  const routeContext = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const routeContext = buildOutgoingUpdateParameters(desired.session, { local, interfaceAddresses }, negotiated)
   if (needsNextHopFromInterface(desired.session, local))
     context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
   const ribOut = createAdjRibOut(routeContext, negotiated.endOfRib ? negotiated.families : [])
@@ -181,7 +181,7 @@ export function recheckNextHops(state: BgpPeerActorState, context: BgpPeerActorC
   const { local, interfaceAddresses } = connection
   if (local === undefined || negotiated === undefined) return state
   context.timers.set("next-hops", nextHopCheckMs, { kind: "next-hops" })
-  const next = buildRibOutContext(desired.session, { local, interfaceAddresses }, negotiated)
+  const next = buildOutgoingUpdateParameters(desired.session, { local, interfaceAddresses }, negotiated)
   const { nextHops } = ribOut.context
   const changedFamilies = negotiated.families.filter((family) =>
     shouldReplaceNextHop(next.nextHops[family], nextHops[family], interfaceAddresses),
@@ -229,8 +229,8 @@ export function handleRouteRefresh(
 export function advertiseRoutes(state: BgpPeerActorState, context: BgpPeerActorContext): BgpPeerActorState {
   const { ribOut, desired } = state
   if (ribOut === undefined || desired === undefined) return state
-  const updated = setDesiredRoutes(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
-  logRefusedRoutes(context.log, desired, ribOut.refused, updated.refused)
+  const updated = setRoutesToAdvertise(ribOut, [...desired.routes, ...(state.gracefulShutdownRoutes ?? [])])
+  logUnadvertisableRoutes(context.log, desired, ribOut.refused, updated.refused)
   return sendPendingBgpUpdates({ ...state, ribOut: updated }, context)
 }
 

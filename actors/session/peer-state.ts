@@ -7,25 +7,25 @@ import type { ActorRef } from "../../supervision/reference.ts"
 import type { TcpConnectOptions } from "../../supervision/environment.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
 import type { BgpConnection } from "./connection.ts"
-import type { SentAndReceivedCounters } from "./counters.ts"
+import type { BgpSentAndReceivedCounters } from "./counters.ts"
 import type { RouteImportState } from "./import-state.ts"
-import type { InboundConnection } from "./incoming.ts"
+import type { InboundBgpConnection } from "./incoming.ts"
 import type { ImportedPeerRoutes } from "./kernel-plan.ts"
 import type {
-  DesiredPeer,
-  LastNotification,
-  BfdPathState,
+  DesiredBgpPeer,
+  LastBgpNotification,
+  BgpPeerBfdState,
   RouteGroup,
   AdvertisedRoutesReport,
   BgpSessionReport,
 } from "./messages.ts"
-import type { CollidingSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
-import type { ConnectBackoff } from "./settings.ts"
+import type { CollidingBgpSession, CollidingSessionTimerMessage } from "./colliding-session.ts"
+import type { BgpConnectBackoff } from "./settings.ts"
 
 export interface BgpPeerActorConfig {
   readonly name: string
   readonly parent: ActorRef<BgpPeerActorEvent>
-  readonly retry: ConnectBackoff
+  readonly retry: BgpConnectBackoff
   /** The time for which a drained node sends its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
 }
@@ -40,20 +40,20 @@ export type BgpPeerActorEvent =
 
 export type BgpPeerActorCommand =
   /** Sets the settings and routes. After `close`, it starts the session again. */
-  | { readonly kind: "desired"; readonly peer: DesiredPeer }
+  | { readonly kind: "desired"; readonly peer: DesiredBgpPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */
   | { readonly kind: "close-for-restart" }
   /** Advertises the routes with GRACEFUL_SHUTDOWN for `drainMs` (RFC 8326), then sends the NOTIFICATION. */
   | { readonly kind: "close"; readonly notification: BgpNotification; readonly drainMs: number }
   /** Tells the peer actor the current state of its BFD session. */
-  | { readonly kind: "path"; readonly path: BfdPathState }
+  | { readonly kind: "path"; readonly path: BgpPeerBfdState }
   | { readonly kind: "routes"; readonly replyTo: ActorRef<AdvertisedRoutesReport> }
 
 export type BgpPeerActorMessage =
   | BgpPeerActorCommand
   | CollidingSessionTimerMessage
   /** The peer has opened a connection to this node. */
-  | { readonly kind: "incoming"; readonly incoming: InboundConnection }
+  | { readonly kind: "incoming"; readonly incoming: InboundBgpConnection }
   /** The status of the socket that accepts this peer's connections. `error` is set if the peer cannot connect. */
   | { readonly kind: "listening"; readonly error?: string }
   | { readonly kind: "timer"; readonly timer: BgpTimerName }
@@ -76,9 +76,9 @@ export type BgpPeerActorMessage =
 
 export interface BgpPeerActorState {
   readonly config: BgpPeerActorConfig
-  readonly desired?: DesiredPeer
+  readonly desired?: DesiredBgpPeer
   readonly target?: TcpConnectOptions
-  readonly path?: BfdPathState
+  readonly path?: BgpPeerBfdState
   /** The BGP state machine. Absent before the first `desired` message, or if the settings are invalid. */
   readonly session?: BgpSession
   /** The ID of the session's current connection, which is a key of the `open` map. */
@@ -86,7 +86,7 @@ export interface BgpPeerActorState {
   /** True if the peer opened the session's connection. */
   readonly isInbound?: boolean
   /** The session on a colliding inbound connection, until the collision is resolved. */
-  readonly second?: CollidingSession
+  readonly second?: CollidingBgpSession
   /** All open connections, including those that are only flushing their last message. */
   readonly open: ReadonlyMap<number, BgpConnection>
   readonly connections: number
@@ -110,12 +110,12 @@ export interface BgpPeerActorState {
   readonly cause?: string
   readonly updatesSent: number
   /** The numbers of sent and received messages. Mutated in place. */
-  readonly counters: SentAndReceivedCounters
+  readonly counters: BgpSentAndReceivedCounters
   readonly ups: number
   readonly downs: number
   /** The capabilities in the last sent and received OPEN messages, already formatted for the session's report. */
   readonly opens: Pick<BgpSessionReport, "offered" | "received">
-  readonly lastNotification?: LastNotification
+  readonly lastNotification?: LastBgpNotification
   readonly reported?: BgpSessionReport
 }
 

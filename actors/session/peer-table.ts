@@ -1,7 +1,7 @@
 import type { Context } from "../../supervision/actor.ts"
 import { DesiredStateReplica } from "../../supervision/desired-state.ts"
 import type {
-  DesiredPeer,
+  DesiredBgpPeer,
   DesiredPeersWithoutRoutes,
   DesiredPeersUpdate,
   RoutesForPrefix,
@@ -16,15 +16,15 @@ import { patchRouteGroups, groupRoutesForPeer } from "./route-groups.ts"
 const maxPatchedPrefixes = 256
 
 /** Receives incremental route updates, which are keyed by prefix, and computes the desired routes of each BGP peer. */
-export class DesiredPeerTable {
+export class DesiredBgpPeerTable {
   readonly #replica = new DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>()
-  #peers: readonly DesiredPeer[] = []
+  #peers: readonly DesiredBgpPeer[] = []
 
   /**
    * Applies an incremental update, and returns all desired peers with their routes. Returns undefined if an earlier update was
    * missed, or if this update only checks that the sender and the receiver are in sync.
    */
-  apply({ update }: DesiredPeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredPeer[] | undefined {
+  apply({ update }: DesiredPeersUpdate, context: Pick<Context<never>, "send">): readonly DesiredBgpPeer[] | undefined {
     const previous = this.#replica.apply(update, context)
     if (previous === undefined) return undefined
     const { header = [], entries } = this.#replica

@@ -1,21 +1,21 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isDeepStrictEqual } from "node:util"
 import { ceaseSubcode } from "../../protocols/bgp/iana.ts"
-import { createCease, type BgpNotification } from "../../protocols/bgp/notification.ts"
+import { createCeaseNotification, type BgpNotification } from "../../protocols/bgp/notification.ts"
 import { createRejectedRouteCounts } from "../../protocols/bgp/rib-in.ts"
 import { createBgpSession } from "../../protocols/bgp/session.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { createSentAndReceivedCounters } from "./counters.ts"
-import type { DesiredPeer } from "./messages.ts"
-import { selectCapabilities } from "./offer.ts"
+import { createBgpSentAndReceivedCounters } from "./counters.ts"
+import type { DesiredBgpPeer } from "./messages.ts"
+import { selectBgpCapabilities } from "./offer.ts"
 import { bfdChangeToBgpEvents } from "./path.ts"
 import { advertiseRoutes, recheckNextHops, handleRouteRefresh, sendPendingBgpUpdates } from "./peer-effects.ts"
 import { requestRouteRefresh, publishImportedRoutes } from "./peer-imports.ts"
 import type { BgpPeerActorConfig, BgpPeerActorContext, BgpPeerActorMessage, BgpPeerActorState } from "./peer-state.ts"
 import { buildBgpSessionReport } from "./report.ts"
 import { buildAdvertisedRoutesReport } from "./routes-report.ts"
-import { tagGracefulShutdown, findGracefulShutdownRoutes } from "./routes.ts"
-import { resolveBgpSession, hasSameTcpAuthKeys, isSameRouter } from "./settings.ts"
+import { markRoutesForGracefulShutdown, findGracefulShutdownRoutes } from "./routes.ts"
+import { validateAndConvertBgpSettings, hasSameTcpAuthKeys, isSameBgpPeerRouter } from "./settings.ts"
 import { dispatchBgpSessionEvent, dispatchCollidingSessionEvent, onInboundConnection } from "./collision.ts"
 
 /*
@@ -34,7 +34,7 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     isClosing: false,
     sinceMs: context.environment.clock.wallMs(),
     updatesSent: 0,
-    counters: createSentAndReceivedCounters(),
+    counters: createBgpSentAndReceivedCounters(),
     ups: 0,
     downs: 0,
     opens: {},
@@ -115,7 +115,7 @@ function handle(
   }
 }
 
-function configure(state: BgpPeerActorState, peer: DesiredPeer, context: BgpPeerActorContext): BgpPeerActorState {
+function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpPeerActorContext): BgpPeerActorState {
   context.timers.cancel("drain")
   const before = state.isClosing ? undefined : state.desired
   const isRekeyed = before !== undefined && !hasSameTcpAuthKeys(before.session, peer.session)
@@ -123,17 +123,17 @@ function configure(state: BgpPeerActorState, peer: DesiredPeer, context: BgpPeer
   const next = omitUndefined<BgpPeerActorState>({ ...state, desired: peer, isClosing: false, passwordChangedMs })
   if (before !== undefined && isDeepStrictEqual(before.session, peer.session))
     return advertiseRoutes(withGracefulShutdown(next, before, context), context)
-  const plan = resolveBgpSession(peer.session, state.config.retry, context.environment.network)
+  const plan = validateAndConvertBgpSettings(peer.session, state.config.retry, context.environment.network)
   const {
     session,
     target: _target,
     ...stopped
-  } = stopSession(next, createCease(selectCeaseSubcode(before, peer)), context)
+  } = stopSession(next, createCeaseNotification(selectCeaseSubcode(before, peer)), context)
   if (!plan.ok) return { ...stopped, lastError: plan.error }
   const fresh: BgpPeerActorState = {
     ...stopped,
     session: {
-      ...createBgpSession({ ...plan.value.session, offer: selectCapabilities(peer.session) }),
+      ...createBgpSession({ ...plan.value.session, offer: selectBgpCapabilities(peer.session) }),
       wasEstablished: session?.wasEstablished ?? false,
     },
     target: plan.value.target,
@@ -145,8 +145,8 @@ function configure(state: BgpPeerActorState, peer: DesiredPeer, context: BgpPeer
  * Selects the Cease subcode for closing a session whose settings have changed. If the peer's address, interface or VRF changed,
  * it is Peer De-configured. The old router then drops the routes instead of waiting for a graceful restart.
  */
-const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: DesiredPeer): number =>
-  before === undefined || isSameRouter(before.session, session)
+const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: DesiredBgpPeer): number =>
+  before === undefined || isSameBgpPeerRouter(before.session, session)
     ? ceaseSubcode.otherConfigurationChange
     : ceaseSubcode.peerDeconfigured
 
@@ -156,7 +156,7 @@ const selectCeaseSubcode = (before: DesiredPeer | undefined, { session }: Desire
  */
 function withGracefulShutdown(
   state: BgpPeerActorState,
-  before: DesiredPeer,
+  before: DesiredBgpPeer,
   context: BgpPeerActorContext,
 ): BgpPeerActorState {
   const { gracefulShutdownRoutes: known, ...rest } = state
@@ -189,7 +189,7 @@ function close(
   }
   context.timers.set("drain", drainMs, { kind: "drained-out", notification })
   return advertiseRoutes(
-    { ...state, desired: { ...desired, routes: desired.routes.map(tagGracefulShutdown) } },
+    { ...state, desired: { ...desired, routes: desired.routes.map(markRoutesForGracefulShutdown) } },
     context,
   )
 }

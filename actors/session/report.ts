@@ -3,24 +3,24 @@ import { getCapabilityCode } from "../../protocols/bgp/capability.ts"
 import { describeCapability } from "../../protocols/bgp/capability-text.ts"
 import type { BgpOpenMessage } from "../../protocols/bgp/open.ts"
 import { getKeepaliveSeconds, type BgpSession } from "../../protocols/bgp/session.ts"
-import type { SessionDownReason } from "../../protocols/bgp/down-reason.ts"
+import type { BgpSessionDownReason } from "../../protocols/bgp/down-reason.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { buildRouteImportReport } from "./import-state.ts"
 import type { Endpoint } from "../../supervision/environment.ts"
 import type {
   BgpCapabilityReport,
-  DesiredPeer,
-  LastNotification,
-  NegotiatedParametersReport,
+  DesiredBgpPeer,
+  LastBgpNotification,
+  NegotiatedBgpParametersReport,
   BgpSessionReport,
   BgpPeerSettings,
   BgpTransportReport,
 } from "./messages.ts"
 import { getCurrentBgpConnection, type BgpPeerActorState } from "./peer-state.ts"
-import { countPrefixes } from "./routes.ts"
+import { countPrefixesInPeerFamilies } from "./routes.ts"
 
 /** Builds the report for status output and metrics. It contains no password. */
-export function buildBgpSessionReport(state: BgpPeerActorState, desired: DesiredPeer): BgpSessionReport {
+export function buildBgpSessionReport(state: BgpPeerActorState, desired: DesiredBgpPeer): BgpSessionReport {
   const { config, ribOut, session, counters, listenError, lastError } = state
   const connection = getCurrentBgpConnection(state)
   return omitUndefined({
@@ -36,7 +36,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
     // Before the first routes are advertised, this number is an estimate. It may count a prefix once for each of its route
     // groups.
-    prefixesDesired: ribOut?.wanted ?? countPrefixes(desired.session, desired.routes),
+    prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,
     messages: { sent: counters.sent.counts, received: counters.received.counts },
@@ -77,7 +77,7 @@ function buildTransportReport(
   })
 }
 
-function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedParametersReport | undefined {
+function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedBgpParametersReport | undefined {
   if (session?.state !== "established" || session.negotiated === undefined) return undefined
   const { peerASN, peerIdentifier, holdSeconds, families, fourOctet, ...rest } = session.negotiated
   const { extendedMessage, extendedNextHop, routeRefresh, gracefulRestart } = rest
@@ -98,9 +98,9 @@ function buildNegotiatedReport(session: BgpSession | undefined): NegotiatedParam
 
 /** Returns the NOTIFICATION that caused a change of state, if any. */
 export function extractLastNotification(
-  reason: SessionDownReason | undefined,
+  reason: BgpSessionDownReason | undefined,
   atMs: number,
-): LastNotification | undefined {
+): LastBgpNotification | undefined {
   if (reason === undefined || !("notification" in reason)) return undefined
   const { code, subcode } = reason.notification
   const direction = reason.kind === "notification-received" ? "received" : "sent"

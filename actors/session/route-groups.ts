@@ -1,4 +1,4 @@
-import { lowerBound, setOrDelete } from "../../common/collections.ts"
+import { findLowerBoundIndex, setOrDelete } from "../../common/collections.ts"
 import type { RouteGroup } from "./messages.ts"
 import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 
@@ -45,7 +45,7 @@ export function patchRouteGroups(
   const patch = (change: RouteGroup, edit: (prefixes: string[], index: number, prefix: string) => unknown) => {
     const key = toGroupKey(change)
     const prefixes = byKey.get(key)?.prefixes.slice() ?? []
-    for (const prefix of change.prefixes) edit(prefixes, lowerBound(prefixes, prefix), prefix)
+    for (const prefix of change.prefixes) edit(prefixes, findLowerBoundIndex(prefixes, prefix), prefix)
     setOrDelete(byKey, key, prefixes.length === 0 ? undefined : { ...change, prefixes })
   }
   for (const group of removed) patch(group, (prefixes, index) => prefixes.splice(index, 1))

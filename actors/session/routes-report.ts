@@ -1,8 +1,8 @@
 import { groupSentAndPendingRoutes } from "../../protocols/bgp/rib-view.ts"
 import type { IpFamily } from "../../protocols/ip.ts"
 import type { AdjRibOut } from "./adj-rib-out.ts"
-import type { DesiredPeer, AdvertisedRoutesReport } from "./messages.ts"
-import { listSessionFamilies } from "./offer.ts"
+import type { DesiredBgpPeer, AdvertisedRoutesReport } from "./messages.ts"
+import { listBgpSessionIpFamilies } from "./offer.ts"
 
 export const emptyRoutesReport: AdvertisedRoutesReport = {
   kind: "routes-report",
@@ -13,11 +13,11 @@ export const emptyRoutesReport: AdvertisedRoutesReport = {
 
 /** Lists the sent, pending and refused routes of a peer. It is computed on request. */
 export function buildAdvertisedRoutesReport(
-  desired: DesiredPeer | undefined,
+  desired: DesiredBgpPeer | undefined,
   ribOut: AdjRibOut | undefined,
 ): AdvertisedRoutesReport {
   if (desired === undefined) return emptyRoutesReport
-  const families = listSessionFamilies(desired.session)
+  const families = listBgpSessionIpFamilies(desired.session)
   const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
   const getFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
   const isSkipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(getFamily(prefix))

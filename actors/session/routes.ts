@@ -1,10 +1,10 @@
 import type { NegotiatedBgpParameters } from "../../protocols/bgp/negotiation.ts"
 import { maxExtendedMessageLength, maxBgpMessageLength } from "../../protocols/bgp/packet.ts"
-import type { RibOutContext } from "../../protocols/bgp/rib-out.ts"
+import type { OutgoingUpdateParameters } from "../../protocols/bgp/rib-out.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { RouteGroup, BgpPeerSettings } from "./messages.ts"
 import { selectNextHops } from "./next-hops.ts"
-import { listSessionFamilies } from "./offer.ts"
+import { listBgpSessionIpFamilies } from "./offer.ts"
 
 interface Ends {
   readonly local: Ip
@@ -12,11 +12,11 @@ interface Ends {
 }
 
 /** Returns the session parameters that are needed to encode UPDATEs. */
-export const buildRibOutContext = (
+export const buildOutgoingUpdateParameters = (
   settings: BgpPeerSettings,
   { local, interfaceAddresses }: Ends,
   negotiated: NegotiatedBgpParameters,
-): RibOutContext => ({
+): OutgoingUpdateParameters => ({
   myASN: settings.myASN,
   peerASN: negotiated.peerASN,
   fourOctet: negotiated.fourOctet,
@@ -25,7 +25,7 @@ export const buildRibOutContext = (
     local,
     peer: settings.address,
     interfaceAddresses,
-    families: listSessionFamilies(settings),
+    families: listBgpSessionIpFamilies(settings),
     negotiated,
   }),
 })
@@ -34,7 +34,7 @@ export const buildRibOutContext = (
 const gracefulShutdown = "65535:0"
 
 /** Gives routes the lowest preference: LOCAL_PREF 0 for iBGP, and the GRACEFUL_SHUTDOWN community for eBGP. */
-export const tagGracefulShutdown = (group: RouteGroup): RouteGroup => ({
+export const markRoutesForGracefulShutdown = (group: RouteGroup): RouteGroup => ({
   ...group,
   localPref: 0,
   communities: [...new Set([...group.communities, gracefulShutdown])],
@@ -48,13 +48,13 @@ export function findGracefulShutdownRoutes(
   const desiredPrefixes = new Set(wanted.flatMap(({ prefixes }) => prefixes))
   return before.flatMap((group) => {
     const prefixes = group.prefixes.filter((prefix) => !desiredPrefixes.has(prefix))
-    return prefixes.length === 0 ? [] : [tagGracefulShutdown({ ...group, prefixes })]
+    return prefixes.length === 0 ? [] : [markRoutesForGracefulShutdown({ ...group, prefixes })]
   })
 }
 
 /** Counts the prefixes in `routes` whose address family is enabled for the peer. */
-export function countPrefixes(settings: BgpPeerSettings, routes: readonly RouteGroup[]): number {
-  const families = listSessionFamilies(settings)
+export function countPrefixesInPeerFamilies(settings: BgpPeerSettings, routes: readonly RouteGroup[]): number {
+  const families = listBgpSessionIpFamilies(settings)
   const all = routes.reduce((sum, { prefixes }) => sum + prefixes.length, 0)
   if (families.length === 2) return all
   const isIpv6 = families.includes("ipv6")

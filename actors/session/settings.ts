@@ -5,30 +5,30 @@ import { getIpFamily, type Ip, parseIp } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { SocketApi, TcpConnectOptions } from "../../supervision/environment.ts"
 import type { BgpPeerSettings } from "./messages.ts"
-import { resolveTcpTarget } from "./transport.ts"
+import { buildBgpTcpConnectOptions } from "./transport.ts"
 
-export type ConnectBackoff = BgpSessionConfig["retry"]
+export type BgpConnectBackoff = BgpSessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
-export const defaultConnectBackoff: ConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
+export const defaultConnectBackoff: BgpConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
 /**
  * The maximum back-off of a passive BGP session. After a failure, the session refuses the peer's connections during the back-off.
  */
 const maxPassiveIdleMs = 8_000
 
-export interface ResolvedBgpSession {
+export interface ValidatedBgpSessionSettings {
   readonly session: BgpSessionConfig
   readonly target: TcpConnectOptions
 }
 
 /** Validates the settings, and converts them for the state machine and the socket. The error contains no secret. */
-export function resolveBgpSession(
+export function validateAndConvertBgpSettings(
   settings: BgpPeerSettings,
-  retry: ConnectBackoff,
+  retry: BgpConnectBackoff,
   network: SocketApi,
-): Result<ResolvedBgpSession, string> {
+): Result<ValidatedBgpSessionSettings, string> {
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
-  const target = resolveTcpTarget(settings, network)
+  const target = buildBgpTcpConnectOptions(settings, network)
   if (!target.ok) return target
   if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is not an IPv4 address`)
   // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
@@ -59,7 +59,7 @@ function isIpv4(text: string): boolean {
   return ip !== undefined && ip === text && getIpFamily(ip) === "ipv4"
 }
 
-export const isSameRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
+export const isSameBgpPeerRouter = (a: BgpPeerSettings, b: BgpPeerSettings): boolean =>
   a.address === b.address && a.interface === b.interface && a.vrf === b.vrf
 
 /** Returns true if the TCP MD5 passwords and TCP-AO keys are equal. */

@@ -14,9 +14,12 @@ const maxTtl = 255
  * Validates the transport settings and returns the socket options. The error contains no secret. Without TTL security
  * (RFC 5082 §3), the system's TTL is used regardless of `ebgpMultiHop`, as in MetalLB's native mode.
  */
-export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi): Result<TcpConnectOptions, string> {
+export function buildBgpTcpConnectOptions(
+  settings: BgpPeerSettings,
+  network: SocketApi,
+): Result<TcpConnectOptions, string> {
   const { address, port, sourceAddress, interface: device, vrf, password, authentication, ttlSecurityHops } = settings
-  const hasNoAddress = isUnnumbered(settings)
+  const hasNoAddress = isUnnumberedBgpPeer(settings)
   const family = getCanonicalFamily(address)
   if (!hasNoAddress && family === undefined) return err(`peer address "${address}" is not an IP address`)
   if (!hasNoAddress && isIpv6LinkLocal(address) && device === undefined) {
@@ -69,17 +72,17 @@ export function resolveTcpTarget(settings: BgpPeerSettings, network: SocketApi):
       // If both an interface and a VRF are configured, bind to the interface, which already determines the VRF.
       device: bound,
       ttl: ttlSecurityHops === undefined ? undefined : maxTtl,
-      minimumTtl: ttlSecurityHops === undefined ? undefined : computeMinimumTtl(ttlSecurityHops),
+      minimumTtl: ttlSecurityHops === undefined ? undefined : computeTtlSecurityMinimum(ttlSecurityHops),
     }),
   )
 }
 
 /** Returns true if the peer is configured by interface instead of address. */
-export const isUnnumbered = ({ address, interface: device }: BgpPeerSettings): boolean =>
+export const isUnnumberedBgpPeer = ({ address, interface: device }: BgpPeerSettings): boolean =>
   device !== undefined && address === device
 
 /** Returns the lowest TTL to accept from a peer that is `hops` away (RFC 5082 §3). */
-export const computeMinimumTtl = (hops: number): number => maxTtl + 1 - hops
+export const computeTtlSecurityMinimum = (hops: number): number => maxTtl + 1 - hops
 
 function getCanonicalFamily(text: string): "ipv4" | "ipv6" | undefined {
   const ip = parseIp(text)

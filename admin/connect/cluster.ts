@@ -13,7 +13,7 @@ import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts
 import { UserError } from "../../common/user-error.ts"
 
 /** The flags that select a cluster. */
-export interface ClusterOptions {
+export interface ClusterSelectionOptions {
   readonly kubeconfig?: string
   readonly context?: string
   /** The name of a lab, a local test environment that `troupe lab` runs on this machine. */
@@ -31,7 +31,7 @@ export interface ClusterSelection {
  * Selects the named lab or kubectl's cluster. Without a kubeconfig, selects the only running lab.
  * @throws {UserError} if the flags conflict, or the lab is missing or ambiguous.
  */
-export async function selectCluster({ kubeconfig, context, lab }: ClusterOptions): Promise<ClusterSelection> {
+export async function selectCluster({ kubeconfig, context, lab }: ClusterSelectionOptions): Promise<ClusterSelection> {
   // Reject an empty value, as from `--context "$UNSET"`. It would otherwise select the default cluster.
   for (const [flag, value] of Object.entries({ kubeconfig, context, lab }))
     if (value === "") throw new UserError(`--${flag} needs a value.`)
@@ -87,8 +87,8 @@ function selectLab(name: string) {
  * Runs `use` with a client for the selected cluster.
  * @throws {UserError} if the kubeconfig or the credentials cannot be loaded.
  */
-export async function withCluster<T>(
-  options: ClusterOptions,
+export async function withClusterClient<T>(
+  options: ClusterSelectionOptions,
   use: (cluster: ApiServerClient) => Promise<T>,
 ): Promise<T> {
   const { kubeconfig, context } = await selectCluster(options)

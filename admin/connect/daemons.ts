@@ -1,15 +1,15 @@
 import fs from "node:fs"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { podCollection } from "../../kubernetes/client/collections.ts"
-import { requestDebugToken } from "../../kubernetes/client/debug-token.ts"
+import { requestSpeakerDebugToken } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { findDefaultKubeconfig } from "../../kubernetes/client/default-config.ts"
 import { getLabDebugSocketPath, getLabDirectory, formatLabTitle } from "./local-labs.ts"
 import { type DaemonPod, selectDaemonPods } from "./pods.ts"
 import { UserError } from "../../common/user-error.ts"
-import type { DebugEndpoint, DebugTokenSource } from "./debug-client.ts"
-import { listCollection } from "../manifests/cluster.ts"
-import { type ClusterOptions, type ClusterSelection, selectCluster, withCluster } from "./cluster.ts"
+import type { DaemonDebugEndpoint, DebugTokenSource } from "./debug-client.ts"
+import { listApiCollection } from "../manifests/cluster.ts"
+import { type ClusterSelectionOptions, type ClusterSelection, selectCluster, withClusterClient } from "./cluster.ts"
 import { defaultTroupeNamespace } from "./troupe-namespace.ts"
 
 /** A controller or speaker process, and the endpoint at which it serves debug requests. */
@@ -17,11 +17,11 @@ export interface Daemon {
   /** The node name of a speaker, or the Pod name of a controller. It is empty if the daemon was selected by socket or address. */
   readonly name: string
   readonly component?: "controller" | "speaker"
-  readonly at: DebugEndpoint
+  readonly at: DaemonDebugEndpoint
 }
 
 /** The flags that select daemons. */
-export interface DaemonSelectionOptions extends ClusterOptions {
+export interface DaemonSelectionOptions extends ClusterSelectionOptions {
   readonly troupeNamespace?: string
   /** Selects only the speaker on this node. */
   readonly node?: string
@@ -30,7 +30,7 @@ export interface DaemonSelectionOptions extends ClusterOptions {
 }
 
 /** The controllers and speakers that the options select. `lab` is set if they run in a lab (a local test environment). */
-export interface FoundDaemons {
+export interface DaemonDiscoveryResult {
   readonly daemons: readonly Daemon[]
   /** One message for each Pod that is not running. */
   readonly missing: readonly string[]
@@ -44,7 +44,7 @@ export interface FoundDaemons {
  */
 export async function withSelectedDaemons<T>(
   options: DaemonSelectionOptions,
-  use: (found: FoundDaemons) => Promise<T>,
+  use: (found: DaemonDiscoveryResult) => Promise<T>,
 ): Promise<T> {
   const { socket, address, node } = options
   if (socket !== undefined || address !== undefined) {
@@ -62,7 +62,7 @@ export async function withSelectedDaemons<T>(
     const token = async () => (await readTokenFromEnvironment()) ?? readPodToken()
     return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }
-  return withCluster(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
+  return withClusterClient(options, async (cluster) => use(await listClusterDaemons(cluster, options)))
 }
 
 /**
@@ -76,7 +76,7 @@ function isLocalSpeaker({ kubeconfig, context, lab }: DaemonSelectionOptions, se
 }
 
 /** Returns true if the options select all daemons of a cluster or lab, and not a single one. */
-export const selectsAllDaemons = async (options: DaemonSelectionOptions): Promise<boolean> =>
+export const areAllDaemonsSelected = async (options: DaemonSelectionOptions): Promise<boolean> =>
   (options.socket ?? options.address ?? options.node) === undefined &&
   !isLocalSpeaker(options, await selectCluster(options))
 
@@ -88,7 +88,7 @@ export const findDaemons = async (
   cluster: ApiServerClient,
   selection: ClusterSelection,
   options: DaemonSelectionOptions,
-): Promise<FoundDaemons> =>
+): Promise<DaemonDiscoveryResult> =>
   selection.lab === undefined
     ? listClusterDaemons(cluster, options)
     : { daemons: listLabDaemons(selection.lab), missing: [], lab: selection.lab }
@@ -96,9 +96,9 @@ export const findDaemons = async (
 async function listClusterDaemons(
   cluster: ApiServerClient,
   { troupeNamespace: namespace = defaultTroupeNamespace, node }: DaemonSelectionOptions,
-): Promise<FoundDaemons> {
+): Promise<DaemonDiscoveryResult> {
   const location = `namespace ${namespace} of ${cluster.context || cluster.server}`
-  const listed = await listCollection(cluster, podCollection(namespace, ""))
+  const listed = await listApiCollection(cluster, podCollection(namespace, ""))
   if ("failure" in listed) throw new UserError(`cannot list the Pods of ${location}: ${listed.failure}`)
   const all = selectDaemonPods(listed.objects)
   if (all.length === 0)
@@ -135,10 +135,10 @@ const tokenReuseMs = 60_000
 
 /** Returns a function that requests a bearer token for the speakers' debug endpoints. The token is cached for a minute. */
 function createDebugTokenSource(cluster: ApiServerClient, namespace: string): DebugTokenSource {
-  let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestDebugToken> } | undefined
+  let cached: { readonly atMs: number; readonly token: ReturnType<typeof requestSpeakerDebugToken> } | undefined
   return async () => {
     if (cached === undefined || Date.now() - cached.atMs > tokenReuseMs)
-      cached = { atMs: Date.now(), token: requestDebugToken(cluster, namespace) }
+      cached = { atMs: Date.now(), token: requestSpeakerDebugToken(cluster, namespace) }
     const token = await cached.token
     if (!token.ok) throw new UserError(token.error)
     return token.value
@@ -183,7 +183,7 @@ function listLabDaemons(lab: string): readonly Daemon[] {
     }))
 }
 
-function parseHostPort(text: string): DebugEndpoint {
+function parseHostPort(text: string): DaemonDebugEndpoint {
   const [, host = "", digits = ""] = /^(.*):(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
   if (port < 1 || port > 65_535) throw new UserError(`--address ${text}: expected HOST:PORT`)

@@ -4,7 +4,7 @@ import type { DrainStatus } from "../../actors/announcer/drain-messages.ts"
 import type { ServiceAnnouncementStatus, SpeakerStatus, SpeakerStatusQuery } from "../../actors/announcer/messages.ts"
 import type { CapturedFrames } from "../../actors/capture/messages.ts"
 import type { DeadNodesStatus } from "../../actors/dead-nodes/messages.ts"
-import type { FetchedHistory } from "../../actors/history/merge.ts"
+import type { FetchedDaemonHistory } from "../../actors/history/merge.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import type { AdvertisedRoutesReport } from "../../actors/session/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -17,7 +17,7 @@ import { describeSystemError } from "../../common/output.ts"
  * Where to send a daemon's debug requests: a Unix socket path, the host and port of its health server, or a port-forwarded
  * connection. All requests in this file throw a UserError if they fail.
  */
-export type DebugEndpoint =
+export type DaemonDebugEndpoint =
   | string
   | { readonly host: string; readonly port: number; readonly token?: DebugTokenSource }
   | { readonly name: string; readonly connect: () => Promise<Duplex>; readonly token?: DebugTokenSource }
@@ -29,7 +29,7 @@ export type DebugEndpoint =
 export type DebugTokenSource = () => Promise<string | undefined>
 
 /** The response of `GET /debug/actors`. */
-export interface ActorsResponse {
+export interface DebugActorTreeResponse {
   /** Troupe's version. */
   readonly version?: string
   readonly counters: ActorSystemCounters
@@ -37,7 +37,7 @@ export interface ActorsResponse {
 }
 
 /** Reads a daemon's version, actor tree and counters. */
-export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse> =>
+export const fetchActorTree = (endpoint: DaemonDebugEndpoint): Promise<DebugActorTreeResponse> =>
   requestJson(endpoint, "GET", "/debug/actors")
 
 /**
@@ -45,7 +45,7 @@ export const fetchActorTree = (endpoint: DebugEndpoint): Promise<ActorsResponse>
  * null if the speaker did not answer in time.
  */
 export async function fetchSpeakerStatus(
-  endpoint: DebugEndpoint,
+  endpoint: DaemonDebugEndpoint,
   query: SpeakerStatusQuery = { services: "none" },
 ): Promise<SpeakerStatus | null> {
   const services: ServiceAnnouncementStatus[] = []
@@ -60,21 +60,21 @@ export async function fetchSpeakerStatus(
 }
 
 /** Reads the routes of one peer. Returns null if the speaker timed out. */
-export const fetchBgpRoutes = (endpoint: DebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
+export const fetchBgpRoutes = (endpoint: DaemonDebugEndpoint, peer: string): Promise<AdvertisedRoutesReport | null> =>
   requestJson(endpoint, "GET", `/debug/bgp/routes?peer=${encodeURIComponent(peer)}`)
 
 /**
  * Asks the controller whether it considers `node`, and any unreachable nodes, to be dead. Returns null if the controller timed
  * out.
  */
-export const fetchDeadNodes = (endpoint: DebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
+export const fetchDeadNodes = (endpoint: DaemonDebugEndpoint, node: string): Promise<DeadNodesStatus | null> =>
   requestJson(endpoint, "GET", `/debug/dead-nodes?node=${encodeURIComponent(node)}`)
 
 /**
  * Makes one actor of a daemon crash.
  * @throws {UserError} if it does not exist or the daemon forbids it.
  */
-export async function killActor(endpoint: DebugEndpoint, path: string): Promise<void> {
+export async function killActor(endpoint: DaemonDebugEndpoint, path: string): Promise<void> {
   await sendRequest(endpoint, "POST", `/debug/actors/kill?path=${encodeURIComponent(path)}`)
 }
 
@@ -83,7 +83,7 @@ export async function killActor(endpoint: DebugEndpoint, path: string): Promise<
  * @throws {UserError} if the speaker refuses.
  */
 export async function requestDrain(
-  endpoint: DebugEndpoint,
+  endpoint: DaemonDebugEndpoint,
   operation: "status" | "drain" | "undo",
   isForced: boolean,
 ): Promise<DrainStatus> {
@@ -96,7 +96,7 @@ export async function requestDrain(
  * @throws {UserError} if the speaker refuses or does not respond.
  */
 export async function requestServiceProbes(
-  endpoint: DebugEndpoint,
+  endpoint: DaemonDebugEndpoint,
   service: string,
   probeNames: readonly ProbeName[],
   targets: ProbeRequestOptions = {},
@@ -114,7 +114,7 @@ const probeTimeoutMs = 30_000
  * Returns the Ethernet frames that a speaker has captured for `address` since the previous request with the same capture `id`.
  */
 export async function fetchCapturedFrames(
-  endpoint: DebugEndpoint,
+  endpoint: DaemonDebugEndpoint,
   id: string,
   address: string,
 ): Promise<CapturedFrames> {
@@ -138,9 +138,9 @@ export interface HistoryFetchOptions {
 
 /** Reads a daemon's history. */
 export async function fetchHistory(
-  endpoint: DebugEndpoint,
+  endpoint: DaemonDebugEndpoint,
   { subjects, includesFacts = false, sinceMs, after, waitSeconds = 0, signal }: HistoryFetchOptions,
-): Promise<FetchedHistory & { readonly history: DebugHistoryResponse }> {
+): Promise<FetchedDaemonHistory & { readonly history: DebugHistoryResponse }> {
   const query = new URLSearchParams()
   for (const name of subjects) query.append("subject", name)
   if (includesFacts) query.set("facts", "true")
@@ -159,7 +159,7 @@ const requestJson = async <Body>(...request: Parameters<typeof sendRequest>): Pr
   JSON.parse(await sendRequest(...request)) as Body
 
 async function sendRequest(
-  at: DebugEndpoint,
+  at: DaemonDebugEndpoint,
   method: string,
   path: string,
   timeoutMs = defaultTimeoutMs,

@@ -6,11 +6,11 @@ import path from "node:path"
 export const isLabName = (text: string): boolean => /^[a-z][a-z0-9-]{0,30}$/.test(text)
 
 /** The environment variable that overrides `getLabRootDirectory`. */
-export const labRootVariable = "TROUPE_LAB_ROOT"
+export const labRootDirectoryEnvVar = "TROUPE_LAB_ROOT"
 
 /** Returns the parent of this user's lab directories: /run if it is writable, otherwise a temporary directory. */
 export function getLabRootDirectory(): string {
-  const configured = process.env[labRootVariable]
+  const configured = process.env[labRootDirectoryEnvVar]
   if (configured) return configured
   try {
     fs.accessSync("/run", fs.constants.W_OK)

@@ -25,5 +25,5 @@ export async function readStreamTail(
 }
 
 /** Returns the text, preceded by a note if bytes were left out. */
-export const withTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
+export const prependTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
   omittedBytes === 0 ? text : `[${omittedBytes} bytes before this are left out]\n${text}`

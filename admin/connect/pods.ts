@@ -8,7 +8,7 @@ import {
   asString,
   asStringArray,
 } from "../../kubernetes/client/json.ts"
-import { readStreamTail, withTruncationNote } from "./log-text.ts"
+import { readStreamTail, prependTruncationNote } from "./log-text.ts"
 
 /** A controller or speaker Pod. */
 export interface DaemonPod {
@@ -100,7 +100,7 @@ export async function readContainerLog(
   })
   if (!opened.ok) return { failure: opened.error.message }
   try {
-    return { text: withTruncationNote(await readStreamTail(opened.value, limitBytes)) }
+    return { text: prependTruncationNote(await readStreamTail(opened.value, limitBytes)) }
   } catch {
     return { failure: "the log stream was interrupted" }
   }

@@ -5,7 +5,7 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { listCollectionOrThrow } from "../manifests/cluster.ts"
+import { listApiCollectionOrThrow } from "../manifests/cluster.ts"
 import { parseServiceName } from "./service-name.ts"
 
 /** The flags -n, -A and -l, with the same meaning as in kubectl. */
@@ -92,7 +92,7 @@ export async function fetchServices(
     scope.namespace
   const path =
     namespace === undefined ? serviceCollection.path : `/api/v1/namespaces/${encodeURIComponent(namespace)}/services`
-  const services = await listCollectionOrThrow(cluster, { ...serviceCollection, path })
+  const services = await listApiCollectionOrThrow(cluster, { ...serviceCollection, path })
   return selectServices(services, name, scope, defaultNamespace)
 }
 

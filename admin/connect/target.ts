@@ -9,18 +9,18 @@ export const resourceTypeNames = {
 } as const
 
 /** A resource type that a command can take as an argument. */
-export type ResourceType = keyof typeof resourceTypeNames
+export type CliResourceType = keyof typeof resourceTypeNames
 
 /** The resource that a command's arguments select. Both fields are absent if there are no arguments. */
-export interface ResourceArgument {
-  readonly type?: ResourceType
+export interface CliResourceArgument {
+  readonly type?: CliResourceType
   /** The resource's NAME, NAMESPACE/NAME or IP address. */
   readonly name?: string
 }
 
 /** Parses a resource type or its abbreviation, such as `svc`. Returns undefined if the word is not a resource type. */
-export const parseResourceType = (word: string): ResourceType | undefined =>
-  (Object.keys(resourceTypeNames) as ResourceType[]).find((type) =>
+export const parseResourceType = (word: string): CliResourceType | undefined =>
+  (Object.keys(resourceTypeNames) as CliResourceType[]).find((type) =>
     resourceTypeNames[type].some((name) => name === word.toLowerCase()),
   )
 
@@ -29,7 +29,10 @@ export const parseResourceType = (word: string): ResourceType | undefined =>
  *
  * @throws {UsageError} if the type is not one of `allowed`, or there is more than one name.
  */
-export function parseResourceArgument(words: readonly string[], allowed: readonly ResourceType[]): ResourceArgument {
+export function parseResourceArgument(
+  words: readonly string[],
+  allowed: readonly CliResourceType[],
+): CliResourceArgument {
   const [first, second] = words
   if (first === undefined) return {}
   if (words.length > 2) throw new UsageError(`Expected one name, but got "${words.join(" ")}".`)
@@ -41,7 +44,7 @@ export function parseResourceArgument(words: readonly string[], allowed: readonl
 }
 
 /** Returns the error for a resource type that a command does not take. */
-export const createUnknownResourceTypeError = (word: string, allowed: readonly ResourceType[]): UsageError =>
+export const createUnknownResourceTypeError = (word: string, allowed: readonly CliResourceType[]): UsageError =>
   new UsageError(
     `Unknown resource type "${word}". Available: ${allowed.map((type) => resourceTypeNames[type][0]).join(", ")}.`,
   )

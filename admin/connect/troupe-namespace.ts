@@ -2,8 +2,8 @@ import { UserError } from "../../common/user-error.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { daemonSetCollection, podCollection } from "../../kubernetes/client/collections.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { listCollection } from "../manifests/cluster.ts"
-import { type ClusterOptions, withCluster } from "./cluster.ts"
+import { listApiCollection } from "../manifests/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "./cluster.ts"
 import { selectDaemonPods } from "./pods.ts"
 
 /** The namespace in which Troupe is installed by default. It is the same as MetalLB's. */
@@ -18,11 +18,11 @@ const timeoutMs = 10_000
  * @throws {UserError} if there are several installations and the kubeconfig's context selects none of them.
  */
 export async function findTroupeNamespace(
-  options: ClusterOptions & { readonly troupeNamespace?: string },
+  options: ClusterSelectionOptions & { readonly troupeNamespace?: string },
   fallback = defaultTroupeNamespace,
 ): Promise<string> {
   if (options.troupeNamespace !== undefined) return options.troupeNamespace
-  const found = await withCluster(options, listSpeakerNamespaces).catch((error: unknown) => {
+  const found = await withClusterClient(options, listSpeakerNamespaces).catch((error: unknown) => {
     if (error instanceof UserError) return []
     throw error
   })
@@ -30,8 +30,8 @@ export async function findTroupeNamespace(
     throw new UserError(`Speakers run in several namespaces: ${found.join(", ")}. Select one with --troupe-namespace.`)
   if (found[0] !== undefined || fallback === defaultTroupeNamespace) return found[0] ?? fallback
   // Look for speaker Pods in the default namespace: a local lab has no DaemonSets, and a user may not be allowed to list them.
-  const listed = await withCluster(options, (cluster) =>
-    listCollection(cluster, podCollection(defaultTroupeNamespace, "")),
+  const listed = await withClusterClient(options, (cluster) =>
+    listApiCollection(cluster, podCollection(defaultTroupeNamespace, "")),
   )
   return "objects" in listed && listed.objects.some(runsSpeaker) ? defaultTroupeNamespace : fallback
 }
@@ -40,9 +40,10 @@ async function listSpeakerNamespaces(cluster: ApiServerClient): Promise<readonly
   const { namespace: current } = cluster
   const signal = AbortSignal.timeout(timeoutMs)
   const limited: Pick<ApiServerClient, "request"> = { request: (request) => cluster.request({ ...request, signal }) }
-  let listed = await listCollection(limited, daemonSetCollection)
+  let listed = await listApiCollection(limited, daemonSetCollection)
   // A user without cluster-wide RBAC permissions may still be allowed to read the namespace of the kubeconfig context.
-  if ("failure" in listed && current !== undefined) listed = await listCollection(limited, podCollection(current, ""))
+  if ("failure" in listed && current !== undefined)
+    listed = await listApiCollection(limited, podCollection(current, ""))
   if ("failure" in listed) return []
   const all = listed.objects.filter(runsSpeaker).map((object) => asString(getObjectAt(object, "metadata")["namespace"]))
   return current !== undefined && all.includes(current) ? [current] : [...new Set(all)].sort()

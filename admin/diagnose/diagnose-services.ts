@@ -6,14 +6,14 @@ import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../diagnosis/diagnose.ts"
 import type { DiagnosisInput } from "../../diagnosis/input.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { type ClusterOptions, selectCluster, withCluster } from "../connect/cluster.ts"
+import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../connect/cluster.ts"
 import { parseServiceName } from "../connect/service-name.ts"
 import { gatherClusterState } from "./gather.ts"
 import { buildDiagnosisInputIndex } from "./diagnosis-index.ts"
 import { ServiceProbeRunner } from "./prober.ts"
 
 /** Selects the cluster and the Services to diagnose, and controls the probes. */
-export interface DiagnoseRequest extends ClusterOptions {
+export interface ServiceDiagnosisRequest extends ClusterSelectionOptions {
   /** The namespace of the Services. */
   readonly namespace?: string
   /** Restricts the diagnosis to these Services. */
@@ -36,7 +36,7 @@ export interface DiagnoseRequest extends ClusterOptions {
  */
 export async function diagnoseServices(
   name: string | undefined,
-  request: DiagnoseRequest,
+  request: ServiceDiagnosisRequest,
 ): Promise<readonly Diagnosis[]> {
   const { namespace, only, from, lbClass, signal = new AbortController().signal } = request
   const installNamespace = request.troupeNamespace
@@ -45,7 +45,7 @@ export async function diagnoseServices(
   if (from !== undefined && client === undefined) throw new UserError(`--from ${from} is not an IP address`)
   setMaxListeners(0, signal)
   const selection = await selectCluster(request)
-  return withCluster(request, async (cluster) => {
+  return withClusterClient(request, async (cluster) => {
     const service = resolveKey?.(cluster.namespace ?? "default")
     const isSelected = (key: ServiceKey) =>
       (only?.has(key) ?? true) && (namespace === undefined || key.startsWith(`${namespace}/`))

@@ -2,7 +2,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
-import type { AllocationState, ServiceAnnouncers, DiagnosisInput, NodeBgpSession } from "../../diagnosis/input.ts"
+import type { AllocationPreview, ServiceAnnouncers, DiagnosisInput, NodeBgpSession } from "../../diagnosis/input.ts"
 import {
   isObject,
   type JsonObject,
@@ -29,8 +29,8 @@ import { buildLiveSpeakerState } from "../planning/live-state.ts"
 import type { DebugHistoryResponse } from "../../actors/history/messages.ts"
 import { listServiceAddresses, deduplicate } from "../../diagnosis/text.ts"
 import { listSuspectOrDeadMembers } from "../status/checks.ts"
-import { findGossipPartitions, withObservedLayer2Leader } from "./speaker-views.ts"
-import { indexHistoryDisruptions } from "./disruptions.ts"
+import { findGossipPartitions, applyObservedLayer2Leader } from "./speaker-views.ts"
+import { indexDisruptionsFromHistory } from "./disruptions.ts"
 import { getServiceKey } from "../connect/select-services.ts"
 
 /** The objects of a cluster and the reports of its daemons. */
@@ -70,7 +70,7 @@ export function buildDiagnosisInputIndex(gathered: ObservedClusterState): Diagno
   const live = buildLiveSpeakerState(statuses)
   const { sessions } = readSpeakerReportedStatus(objects.values())
   const speakers = filterReadySpeakers(facts.speakers, objects)
-  const disruptions = indexHistoryDisruptions(gathered.histories ?? [])
+  const disruptions = indexDisruptionsFromHistory(gathered.histories ?? [])
   const listKind = (kind: string) => objects.values().filter((object) => object["kind"] === kind)
   const manifests = new Map(listKind("Service").map((object) => [getServiceKey(object), object]))
   const slices = Map.groupBy(listKind("EndpointSlice"), (slice) => toEndpointSliceFacts(slice)?.service)
@@ -92,7 +92,7 @@ export function buildDiagnosisInputIndex(gathered: ObservedClusterState): Diagno
     gossipPartitions: findGossipPartitions(statuses),
   }
 
-  function predictAllocation(service: ServiceFacts): AllocationState {
+  function predictAllocation(service: ServiceFacts): AllocationPreview {
     if ((service.loadBalancerClass ?? "") !== loadBalancerClass)
       return { kind: "other-class", serviceClass: service.loadBalancerClass ?? "" }
     if (allocation.pools === undefined)
@@ -124,7 +124,7 @@ export function buildDiagnosisInputIndex(gathered: ObservedClusterState): Diagno
       })
       const elected = predictAnnouncements(service, endpoints, active, speakerContext)
       const pool = findPool(service)
-      const announcement = withObservedLayer2Leader(elected, service, pool, statuses)
+      const announcement = applyObservedLayer2Leader(elected, service, pool, statuses)
       const known = listSessions(announcement, statuses, sessions)
       const spec = getObjectAt(manifests.get(key), "spec")
       const ownSlices = slices.get(key) ?? []

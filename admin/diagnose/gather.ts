@@ -6,13 +6,13 @@ import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterSelection } from "../connect/cluster.ts"
-import { type Daemon, findDaemons, type FoundDaemons } from "../connect/daemons.ts"
+import { type Daemon, findDaemons, type DaemonDiscoveryResult } from "../connect/daemons.ts"
 import { selectDaemonPods } from "../connect/pods.ts"
 import { fetchDaemonHistories } from "../history.ts"
-import { listCollection, listClusterObjects } from "../manifests/cluster.ts"
+import { listApiCollection, listClusterObjects } from "../manifests/cluster.ts"
 import { findLoadBalancerClass } from "../manifests/load-balancer-class.ts"
-import { getObjectId, createKubernetesObjectMap } from "../manifests/objects.ts"
-import { listStatusCollections } from "../manifests/reported-status.ts"
+import { getKubernetesObjectId, createKubernetesObjectMap } from "../manifests/objects.ts"
+import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
@@ -23,7 +23,7 @@ import type { ObservedClusterState } from "./diagnosis-index.ts"
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */
-export interface GatherClusterOptions {
+export interface ClusterStateQueryOptions {
   /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly lbClass?: string | undefined
@@ -33,7 +33,7 @@ export interface GatherClusterOptions {
 }
 
 /** The state of a cluster, with the speakers that can run probes and the sources that could not be read. */
-export interface GatheredClusterState extends ObservedClusterState {
+export interface DiagnosisClusterState extends ObservedClusterState {
   readonly speakers: readonly Daemon[]
   /** Describes each daemon whose Pod is not running. */
   readonly missing: readonly string[]
@@ -50,10 +50,10 @@ export interface GatheredClusterState extends ObservedClusterState {
 export async function gatherClusterState(
   cluster: ApiServerClient,
   selection: ClusterSelection,
-  { installNamespace, lbClass, client, service }: GatherClusterOptions,
-): Promise<GatheredClusterState> {
+  { installNamespace, lbClass, client, service }: ClusterStateQueryOptions,
+): Promise<DiagnosisClusterState> {
   const [listed, found, misplaced] = await Promise.all([
-    listClusterObjects(cluster, installNamespace, "everything", listStatusCollections(installNamespace)),
+    listClusterObjects(cluster, installNamespace, "everything", listSpeakerStatusCollections(installNamespace)),
     findDaemons(cluster, selection, { troupeNamespace: installNamespace }).catch(toMissingDaemons),
     listMisplacedResources(cluster, installNamespace),
   ])
@@ -102,7 +102,7 @@ const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
   !warning.startsWith("cannot list servicecidrs") &&
   !(hasStatuses && warning.startsWith("cannot list bgpsessionstates"))
 
-function toMissingDaemons(thrown: unknown): FoundDaemons {
+function toMissingDaemons(thrown: unknown): DaemonDiscoveryResult {
   if (!(thrown instanceof UserError)) throw thrown
   return { daemons: [], missing: [thrown.message] }
 }
@@ -110,10 +110,13 @@ function toMissingDaemons(thrown: unknown): FoundDaemons {
 /** Lists configuration resources outside Troupe's namespace, as far as the user may list them. */
 async function listMisplacedResources(cluster: ApiServerClient, installNamespace: string) {
   const lists = Object.values(configurationCollections(installNamespace)).map((collection) =>
-    listCollection(cluster, { ...collection, path: collection.path.replace(`/namespaces/${installNamespace}/`, "/") }),
+    listApiCollection(cluster, {
+      ...collection,
+      path: collection.path.replace(`/namespaces/${installNamespace}/`, "/"),
+    }),
   )
   return (await Promise.all(lists))
     .flatMap((listed) => ("objects" in listed ? listed.objects : []))
-    .map((object) => getObjectId(object, installNamespace))
+    .map((object) => getKubernetesObjectId(object, installNamespace))
     .filter(({ namespace }) => namespace !== installNamespace)
 }

@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../diagnosis/input.ts"
 import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../diagnosis/observations.ts"
-import { planProbes } from "../../diagnosis/plan.ts"
+import { planDiagnosisProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { requestServiceProbes } from "../connect/debug-client.ts"
@@ -50,7 +50,7 @@ export class ServiceProbeRunner {
   }
 
   async #admit(input: DiagnosisInput, finished: Promise<void>): Promise<void> {
-    const { probeNames, leader, resolvers } = planProbes(input)
+    const { probeNames, leader, resolvers } = planDiagnosisProbes(input)
     const nodes = [...probeNames.keys()]
     const isBusy = (node: string) =>
       [...this.#running.values()].filter((used) => used.includes(node)).length >= maxServicesPerNode
@@ -69,7 +69,7 @@ export class ServiceProbeRunner {
   }
 
   async #run(input: DiagnosisInput, shouldCountRequests: boolean): Promise<readonly NodeProbeResults[]> {
-    const { probeNames, leader, nextHops } = planProbes(input)
+    const { probeNames, leader, nextHops } = planDiagnosisProbes(input)
     const { interfaces } = input.announced.layer2 ?? {}
     const getTargets = (node: string): ProbeRequestOptions =>
       omitUndefined({

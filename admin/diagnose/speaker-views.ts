@@ -1,6 +1,6 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { mergeAdvertisementInterfaces } from "../../decisions/announcement/interfaces.ts"
 import type { ServiceAnnouncers, DiagnosisInput } from "../../diagnosis/input.ts"
@@ -24,7 +24,7 @@ export function findGossipPartitions(statuses: readonly SpeakerStatus[]): Diagno
  * missed heartbeats have caused a failover, and during a gossip partition. If several nodes answer, selects the node in the
  * larger partition.
  */
-export function withObservedLayer2Leader(
+export function applyObservedLayer2Leader(
   announced: ServiceAnnouncers,
   service: ServiceFacts,
   pool: Pool | undefined,
@@ -41,7 +41,7 @@ export function withObservedLayer2Leader(
   const node = claimants.toSorted((a, b) => listAliveMembers(b).length - listAliveMembers(a).length)[0]?.node
   if (node === undefined || announced.layer2 === undefined || node === announced.layer2.node) return announced
   const covering = pool?.l2Advertisements.filter(
-    ({ nodes, serviceSelectors }) => nodes.has(node) && isEmptyOrMatchesAny(serviceSelectors, service.labels),
+    ({ nodes, serviceSelectors }) => nodes.has(node) && matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels),
   )
   return {
     ...announced,

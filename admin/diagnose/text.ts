@@ -1,5 +1,5 @@
 import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../diagnosis/diagnosis.ts"
-import { summarizeChecks } from "../../diagnosis/summary.ts"
+import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize, toSentence, deduplicate, selectSingularOrPlural } from "../../diagnosis/text.ts"
 import { wrapText } from "../table.ts"
 
@@ -55,7 +55,11 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
     ? diagnoses.map((diagnosis) => `${describeDiagnosis(diagnosis, width, true)}\n`)
     : [
         ...formatDiagnosisFailures(diagnoses),
-        ...formatByReason(unknown, "were not fully tested", ({ checks }) => summarizeChecks(checks).unknown[0]),
+        ...formatByReason(
+          unknown,
+          "were not fully tested",
+          ({ checks }) => summarizeDiagnosticChecks(checks).unknown[0],
+        ),
         ...formatWarnings(diagnoses),
       ]
   const counts = (
@@ -66,7 +70,7 @@ export function describeDiagnoses(diagnoses: readonly Diagnosis[], width: number
       [unmanaged, "not managed by Troupe"],
     ] as const
   ).flatMap(([group, state]) => (group.length === 0 ? [] : `${group.length} ${state}`))
-  const { untestable } = summarizeChecks(works.flatMap(({ checks }) => checks))
+  const { untestable } = summarizeDiagnosticChecks(works.flatMap(({ checks }) => checks))
   const limits = untestable.length === 0 ? "" : ` Cannot be tested from here: ${formatList(untestable)}.`
   const hint = isVerbose
     ? []

@@ -4,7 +4,7 @@ import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
 import type { OpenApiSchema } from "../../api-server/definition.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
+import { getKubernetesObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
 export interface ResourceFieldError {
@@ -65,8 +65,11 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
 }
 
 /** Returns the error for a MetalLB resource outside the installation's namespace, with the webhook's text. */
-export const checkResourceNamespace = (object: JsonObject, installNamespace: string): readonly ResourceFieldError[] =>
-  isMetalLBResource(object) && getObjectId(object, installNamespace).namespace !== installNamespace
+export const checkMetallbResourceNamespace = (
+  object: JsonObject,
+  installNamespace: string,
+): readonly ResourceFieldError[] =>
+  isMetalLBResource(object) && getKubernetesObjectId(object, installNamespace).namespace !== installNamespace
     ? [
         {
           path: "metadata.namespace",

@@ -4,9 +4,15 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import { type BgpMode, findBgpModeWarnings } from "../../config/modes.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { checkResourceNamespace, validateMetallbResource } from "./check-object.ts"
+import { checkMetallbResourceNamespace, validateMetallbResource } from "./check-object.ts"
 import { buildClusterFacts } from "./facts.ts"
-import { getObjectId, formatObjectId, isMetalLBResource, toObjectKey, type KubernetesObjectId } from "./objects.ts"
+import {
+  getKubernetesObjectId,
+  formatKubernetesObjectId,
+  isMetalLBResource,
+  toKubernetesObjectKey,
+  type KubernetesObjectId,
+} from "./objects.ts"
 import type { Manifest, ParsedManifests } from "./parse.ts"
 import type { UnrenderedDocument } from "./unrendered.ts"
 import { findConfigurationWarnings } from "./warnings.ts"
@@ -73,11 +79,11 @@ export function checkManifests(
   const add = (severity: ManifestFinding["severity"], manifest: ObjectWithFileLocation, field: string, text: string) =>
     findings.push(createFinding(severity, manifest, installNamespace, field, text))
   for (const manifest of manifests) {
-    const key = toObjectKey(getObjectId(manifest.object, installNamespace))
+    const key = toKubernetesObjectKey(getKubernetesObjectId(manifest.object, installNamespace))
     const { errors, warnings, isReadable } = validateMetallbResource(manifest.object)
     for (const { path, text } of errors) add("error", manifest, path, text)
     for (const { path, text } of warnings) add("warning", manifest, path, text)
-    for (const { path, text } of checkResourceNamespace(manifest.object, installNamespace))
+    for (const { path, text } of checkMetallbResourceNamespace(manifest.object, installNamespace))
       add("error", manifest, path, text)
     const before = known.get(key)
     if (before !== undefined && isMetalLBResource(manifest.object)) {
@@ -91,7 +97,7 @@ export function checkManifests(
     installNamespace,
     true,
   ).configuration
-  const findManifest = (id: KubernetesObjectId) => known.get(toObjectKey(id))
+  const findManifest = (id: KubernetesObjectId) => known.get(toKubernetesObjectKey(id))
   for (const error of compileErrors(facts, mode, installNamespace))
     if (!(isPartial && error.isTransient))
       findings.push(toConfigurationFinding(error, findManifest, installNamespace, isComplete))
@@ -135,9 +141,9 @@ function toConfigurationFinding(
   const second = findManifest({ kind: object.kind, namespace: installNamespace, name: other })
   const [first, rest] =
     located?.file === undefined && second?.file !== undefined ? [second, located] : [located, second]
-  const named = rest === undefined ? { ...object, name: other } : getObjectId(rest.object, installNamespace)
+  const named = rest === undefined ? { ...object, name: other } : getKubernetesObjectId(rest.object, installNamespace)
   const location = rest?.file === undefined ? "in the cluster" : `${rest.file}:${rest.findLine(toFieldPath(field))}`
-  const both = `${text}\nit conflicts with ${formatObjectId({ ...named, namespace: installNamespace })}, ${location}`
+  const both = `${text}\nit conflicts with ${formatKubernetesObjectId({ ...named, namespace: installNamespace })}, ${location}`
   return createFinding(severity, first, installNamespace, field ?? "", both, object, toFieldPath(field))
 }
 
@@ -172,14 +178,14 @@ function createFinding(
   path = field,
 ): ManifestFinding {
   const id = manifest
-    ? getObjectId(manifest.object, installNamespace)
+    ? getKubernetesObjectId(manifest.object, installNamespace)
     : named && { ...named, namespace: installNamespace }
   const file = manifest?.file
   return omitUndefined({
     severity,
     file,
     line: file === undefined ? undefined : (manifest?.findLine(path) ?? 1),
-    object: id && formatObjectId(id),
+    object: id && formatKubernetesObjectId(id),
     field: field === "" ? undefined : path,
     text,
   })
@@ -192,7 +198,7 @@ function isOldConfiguration({ object }: ObjectWithFileLocation): boolean {
 
 /** Returns true for a non-empty ConfigMap `bgpextras`, which only FRR mode reads. */
 function isBgpExtras({ object }: ObjectWithFileLocation, installNamespace: string): boolean {
-  const { kind, namespace, name } = getObjectId(object, installNamespace)
+  const { kind, namespace, name } = getKubernetesObjectId(object, installNamespace)
   if (kind !== "ConfigMap" || name !== "bgpextras" || namespace !== installNamespace) return false
   return asString(getObjectAt(object, "data")["extras"]).trim() !== ""
 }

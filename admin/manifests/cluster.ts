@@ -1,7 +1,7 @@
 import { UserError } from "../../common/user-error.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
@@ -11,8 +11,8 @@ import {
 } from "../../kubernetes/client/collections.ts"
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { type ClusterOptions, withCluster } from "../connect/cluster.ts"
-import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../connect/cluster.ts"
+import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
 
 /** The objects that were read from a cluster. */
 export interface ClusterObjects {
@@ -24,7 +24,7 @@ export interface ClusterObjects {
 }
 
 /** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
-const serviceCidrs: ResourceCollection = {
+const serviceCidrs: ApiResourceCollection = {
   path: "/apis/networking.k8s.io/v1/servicecidrs",
   resource: "servicecidrs",
   kind: "ServiceCIDR",
@@ -40,23 +40,23 @@ const maxPages = 400
  * @throws {UserError} if the connection or an essential list fails.
  */
 export const connectAndListClusterObjects = (
-  options: ClusterOptions,
+  options: ClusterSelectionOptions,
   installNamespace: string,
   scope: "everything" | "configuration",
-  extraCollections: readonly ResourceCollection[] = [],
+  extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ClusterObjects> =>
-  withCluster(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
+  withClusterClient(options, (cluster) => listClusterObjects(cluster, installNamespace, scope, extraCollections))
 
 /**
  * Returns the API collections to read in order to predict address allocation and announcements. The `essential` collections are
  * required, and the `useful` ones are optional.
  */
-export function listCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
+export function listApiCollectionsToRead(installNamespace: string, scope: "everything" | "configuration") {
   const resources = Object.values(configurationCollections(installNamespace))
   return scope === "everything"
     ? {
         essential: [serviceCollection, endpointSliceCollection, nodeCollection, namespaceCollection, ...resources],
-        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMaps(installNamespace)],
+        useful: [podCollection(installNamespace, ""), serviceCidrs, controllerConfigMapCollection(installNamespace)],
       }
     : { essential: [nodeCollection, namespaceCollection, ...resources], useful: [secretCollection(installNamespace)] }
 }
@@ -69,12 +69,12 @@ export async function listClusterObjects(
   cluster: ApiServerClient,
   installNamespace: string,
   scope: "everything" | "configuration",
-  extraCollections: readonly ResourceCollection[] = [],
+  extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<ClusterObjects> {
-  const { essential, useful: optional } = listCollectionsToRead(installNamespace, scope)
+  const { essential, useful: optional } = listApiCollectionsToRead(installNamespace, scope)
   const useful = [...optional, ...extraCollections]
-  const listAll = (collections: readonly ResourceCollection[]) =>
-    Promise.all(collections.map((collection) => listCollection(cluster, collection)))
+  const listAll = (collections: readonly ApiResourceCollection[]) =>
+    Promise.all(collections.map((collection) => listApiCollection(cluster, collection)))
   const [needed, others] = await Promise.all([listAll(essential), listAll(useful)])
   const failed = needed.filter((found) => "failure" in found)
   const forbidden = failed.filter(({ failure }) => failure.startsWith("forbidden"))
@@ -93,7 +93,7 @@ export async function listClusterObjects(
 }
 
 /** The objects of a collection, or the error that prevented listing it. */
-export type CollectionListResult =
+export type ApiCollectionListResult =
   | { readonly objects: readonly JsonObject[] }
   | { readonly resource: string; readonly failure: string }
 
@@ -101,11 +101,11 @@ export type CollectionListResult =
  * Lists all objects of an API collection, following pagination. The list is empty if the resource's CRD is not installed. With
  * `hasExactIntegers`, integers that are too large for a JavaScript number become BigInt.
  */
-export async function listCollection(
+export async function listApiCollection(
   cluster: Pick<ApiServerClient, "request">,
-  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: ResourceCollection,
+  { path, resource, kind, apiVersion, labelSelector, fieldSelector }: ApiResourceCollection,
   hasExactIntegers = false,
-): Promise<CollectionListResult> {
+): Promise<ApiCollectionListResult> {
   const objects: JsonObject[] = []
   let next: string | undefined
   for (let page = 0; page < maxPages; page++) {
@@ -127,11 +127,11 @@ export async function listCollection(
  * Lists all objects of a collection.
  * @throws {UserError} if the list fails.
  */
-export async function listCollectionOrThrow(
+export async function listApiCollectionOrThrow(
   cluster: Pick<ApiServerClient, "request">,
-  collection: ResourceCollection,
+  collection: ApiResourceCollection,
 ): Promise<readonly JsonObject[]> {
-  const listed = await listCollection(cluster, collection)
+  const listed = await listApiCollection(cluster, collection)
   if ("failure" in listed) throw new UserError(`cannot list ${listed.resource}: ${listed.failure}`)
   return listed.objects
 }
@@ -141,7 +141,7 @@ function listRight({
   path,
   resource,
   apiVersion,
-}: Pick<ResourceCollection, "path" | "resource" | "apiVersion">): string {
+}: Pick<ApiResourceCollection, "path" | "resource" | "apiVersion">): string {
   const group = apiVersion.split("/").slice(0, -1)
   const namespace = /\/namespaces\/([^/]+)\//.exec(path)?.[1]
   return `list ${[resource, ...group].join(".")} ${namespace === undefined ? "cluster-wide" : `in namespace ${namespace}`}`

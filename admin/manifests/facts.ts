@@ -19,7 +19,12 @@ import { toServiceFacts } from "../../kubernetes/client/facts/service.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
 import { convertBGPPeer } from "../../kubernetes/resources/convert.ts"
 import { hasIgnoreExcludeLbFlag } from "./load-balancer-class.ts"
-import { getObjectId, isMetalLBResource, type KubernetesObjectId, type KubernetesObjectMap } from "./objects.ts"
+import {
+  getKubernetesObjectId,
+  isMetalLBResource,
+  type KubernetesObjectId,
+  type KubernetesObjectMap,
+} from "./objects.ts"
 
 /** A snapshot of the cluster data that determines which addresses Services get and which nodes announce them. */
 export interface ClusterFacts {
@@ -52,7 +57,7 @@ export function buildClusterFacts(
   const speakers = new Set<string>()
   const readSecret = createPasswordSecretParser()
   for (const object of objects.values()) {
-    const { kind, namespace, name } = getObjectId(object, installNamespace)
+    const { kind, namespace, name } = getKubernetesObjectId(object, installNamespace)
     const whole = { ...object, metadata: { ...getObjectAt(object, "metadata"), namespace } }
     if (isMetalLBResource(object)) continue
     if (kind === "Service") services.set(`${namespace}/${name}`, toServiceFacts(whole))
@@ -91,7 +96,7 @@ function readResources(objects: KubernetesObjectMap, installNamespace: string) {
     const all: ResourceFacts[] = []
     found[list] = all
     for (const object of objects.values()) {
-      const id = getObjectId(object, installNamespace)
+      const id = getKubernetesObjectId(object, installNamespace)
       if (!isMetalLBResource(object) || id.kind !== kind || id.namespace !== installNamespace) continue
       const current = kind === "BGPPeer" ? convertBGPPeer(object, "v1beta2") : object
       const facts = toResourceFacts(current, kind)

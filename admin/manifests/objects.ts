@@ -16,7 +16,7 @@ export const metallbGroup = "metallb.io"
  * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
  * `default` otherwise.
  */
-export function getObjectId(object: JsonObject, installNamespace: string): KubernetesObjectId {
+export function getKubernetesObjectId(object: JsonObject, installNamespace: string): KubernetesObjectId {
   const metadata = getObjectAt(object, "metadata")
   const kind = asString(object["kind"])
   const declared = asString(metadata["namespace"])
@@ -25,10 +25,11 @@ export function getObjectId(object: JsonObject, installNamespace: string): Kuber
 }
 
 /** Returns the key of an object in a `KubernetesObjectMap`. */
-export const toObjectKey = ({ kind, namespace, name }: KubernetesObjectId): string => `${kind} ${namespace}/${name}`
+export const toKubernetesObjectKey = ({ kind, namespace, name }: KubernetesObjectId): string =>
+  `${kind} ${namespace}/${name}`
 
 /** Formats an ID for output: `IPAddressPool metallb-system/blue`. */
-export const formatObjectId = ({ kind, namespace, name }: KubernetesObjectId): string =>
+export const formatKubernetesObjectId = ({ kind, namespace, name }: KubernetesObjectId): string =>
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
@@ -40,18 +41,20 @@ export const getApiGroup = ({ apiVersion }: JsonObject): string => {
 /** Returns true for an object of the group `metallb.io`. */
 export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbGroup
 
-/** The objects of a cluster, by `toObjectKey`. */
+/** The objects of a cluster, by `toKubernetesObjectKey`. */
 export type KubernetesObjectMap = ReadonlyMap<string, JsonObject>
 
-/** Indexes objects by `toObjectKey`. The last of two duplicates wins. */
+/** Indexes objects by `toKubernetesObjectKey`. The last of two duplicates wins. */
 export const createKubernetesObjectMap = (
   objects: Iterable<JsonObject>,
   installNamespace: string,
 ): KubernetesObjectMap =>
-  new Map([...objects].map((object) => [toObjectKey(getObjectId(object, installNamespace)), object]))
+  new Map(
+    [...objects].map((object) => [toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace)), object]),
+  )
 
 /** Returns the namespace of the MetalLB resources, or undefined if none has one. Among several, metallb-system wins. */
 export function inferInstallNamespace(objects: readonly JsonObject[]): string | undefined {
-  const namespaces = objects.filter(isMetalLBResource).map((object) => getObjectId(object, "").namespace)
+  const namespaces = objects.filter(isMetalLBResource).map((object) => getKubernetesObjectId(object, "").namespace)
   return namespaces.includes("metallb-system") ? "metallb-system" : namespaces.find((name) => name !== "")
 }

@@ -1,7 +1,7 @@
 import type { ConfigurationFacts } from "../../config/facts.ts"
-import { readPools } from "../../config/pools.ts"
+import { parseIpAddressPools } from "../../config/pools.ts"
 import { isIpv4EndingIn0Or255 } from "../../decisions/allocation/capacity.ts"
-import { findAddressesInConfiguration } from "../../decisions/allocation/addresses-in-use.ts"
+import { findNodeAndPeerAddressesInUse } from "../../decisions/allocation/addresses-in-use.ts"
 import { getIpFamily, type Ip, ipToNumber } from "../../protocols/ip.ts"
 import { type Prefix, prefixContains } from "../../protocols/prefix.ts"
 import { apiGroup } from "../../common/api-group.ts"
@@ -11,9 +11,13 @@ const maxListed = 5
 const contains = (prefixes: readonly Prefix[], ip: Ip) => prefixes.some((prefix) => prefixContains(prefix, ip))
 
 /** Warns about pools that contain the address of a node or BGP peer, and about exclusions outside their pool. */
-export function* findPoolWarnings(facts: ConfigurationFacts) {
-  const uses = [...findAddressesInConfiguration(facts)]
-  for (const { name, blocks, excluded = [], avoidBuggyIPs } of readPools(facts.pools, facts.namespaces, []).values()) {
+export function* findAddressPoolWarnings(facts: ConfigurationFacts) {
+  const uses = [...findNodeAndPeerAddressesInUse(facts)]
+  for (const { name, blocks, excluded = [], avoidBuggyIPs } of parseIpAddressPools(
+    facts.pools,
+    facts.namespaces,
+    [],
+  ).values()) {
     const object = { kind: "IPAddressPool", name } as const
     const inUse = uses
       .filter(([ip]) => contains(blocks, ip) && !contains(excluded, ip))

@@ -1,6 +1,6 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   metallbCollection,
   bgpSessionStateCollection,
 } from "../../kubernetes/client/collections.ts"
@@ -12,7 +12,7 @@ import { type JsonObject, getObjectAt, asString, asStringArray } from "../../kub
  */
 export interface SpeakerReportedStatus {
   readonly sessions: readonly ReportedBgpSession[]
-  readonly announced: ReadonlyMap<ServiceKey, ReportedAnnouncements>
+  readonly announced: ReadonlyMap<ServiceKey, ReportedServiceAnnouncers>
 }
 
 /** A BGP session as its BGPSessionState reports it. */
@@ -27,14 +27,14 @@ export interface ReportedBgpSession {
 }
 
 /** The nodes that report announcing a Service. */
-export interface ReportedAnnouncements {
+export interface ReportedServiceAnnouncers {
   /** Nodes that answer ARP and NDP: usually one. */
   readonly layer2: readonly string[]
   readonly bgp: readonly { readonly node: string; readonly peers: readonly string[] }[]
 }
 
 /** Returns the API collections of the status resources that speakers write, such as BGPSessionState. */
-export const listStatusCollections = (installNamespace: string): readonly ResourceCollection[] => [
+export const listSpeakerStatusCollections = (installNamespace: string): readonly ApiResourceCollection[] => [
   bgpSessionStateCollection(installNamespace),
   metallbCollection(installNamespace, "servicel2statuses", "ServiceL2Status"),
   metallbCollection(installNamespace, "servicebgpstatuses", "ServiceBGPStatus"),
@@ -43,7 +43,7 @@ export const listStatusCollections = (installNamespace: string): readonly Resour
 /** Collects sessions and announcements from status objects. Other kinds are ignored. */
 export function readSpeakerReportedStatus(objects: Iterable<JsonObject>): SpeakerReportedStatus {
   const sessions: ReportedBgpSession[] = []
-  const announced = new Map<ServiceKey, ReportedAnnouncements>()
+  const announced = new Map<ServiceKey, ReportedServiceAnnouncers>()
   for (const object of objects) {
     const { kind } = object
     if (kind === "BGPSessionState") sessions.push(readSession(getObjectAt(object, "status")))
@@ -58,7 +58,7 @@ export function readSpeakerReportedStatus(objects: Iterable<JsonObject>): Speake
 
 interface ServiceEntry {
   readonly key: ServiceKey
-  readonly reported: ReportedAnnouncements
+  readonly reported: ReportedServiceAnnouncers
 }
 
 /** Caches parsed status objects by identity. The dashboard rereads up to ten thousand objects after each change. */
@@ -69,7 +69,7 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   if (before !== undefined) return before
   const { node: name, serviceNamespace, serviceName, peers } = getObjectAt(object, "status")
   const node = asString(name)
-  const reported: ReportedAnnouncements =
+  const reported: ReportedServiceAnnouncers =
     object["kind"] === "ServiceL2Status"
       ? { layer2: [node], bgp: [] }
       : { layer2: [], bgp: [{ node, peers: asStringArray(peers) }] }
@@ -78,7 +78,7 @@ function readAnnouncement(object: JsonObject): ServiceEntry {
   return entry
 }
 
-const mergeAnnouncements = (a: ReportedAnnouncements, b: ReportedAnnouncements): ReportedAnnouncements => ({
+const mergeAnnouncements = (a: ReportedServiceAnnouncers, b: ReportedServiceAnnouncers): ReportedServiceAnnouncers => ({
   layer2: [...a.layer2, ...b.layer2].sort(),
   bgp: [...a.bgp, ...b.bgp],
 })

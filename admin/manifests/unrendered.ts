@@ -25,7 +25,7 @@ export interface UnrenderedDocument extends ManifestFileError {
 }
 
 /** Parsed manifests, split into complete objects and documents that must be rendered first, such as kustomize patches. */
-export interface ManifestsWithUnrendered extends ParsedManifests {
+export interface ClassifiedManifests extends ParsedManifests {
   readonly unrendered: readonly UnrenderedDocument[]
   /** The namespace of the MetalLB resources. Undefined if no file names one. */
   readonly namespace: string | undefined
@@ -44,7 +44,7 @@ const needsRendering = ({ text }: ManifestFileError): boolean =>
 export function separateUnrenderedManifests(
   { manifests, errors: parseErrors }: ParsedManifests,
   nearby: readonly Manifest[] = [],
-): ManifestsWithUnrendered {
+): ClassifiedManifests {
   const kustomizations = [...manifests, ...nearby].filter(isKustomization)
   const patchFiles = new Set(
     kustomizations.flatMap((kustomization) => listReferencedFiles(kustomization, "patches", "patchesStrategicMerge")),

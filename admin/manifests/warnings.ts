@@ -1,8 +1,8 @@
-import { troupeAnnotations } from "../../config/annotations.ts"
+import { troupeAnnotationsByKind } from "../../config/annotations.ts"
 import type { ConfigurationFacts, LabelSelector, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { matchesAnySelector } from "../../config/selector.ts"
-import { findPoolWarnings } from "./pool-warnings.ts"
+import { findAddressPoolWarnings } from "./pool-warnings.ts"
 
 /** A setting that is valid, but probably a mistake. */
 export interface ConfigurationWarning {
@@ -61,7 +61,7 @@ export function* findConfigurationWarnings(facts: ConfigurationFacts): Iterable<
         field: "",
         text: "this advertisement has no effect because there is no BGPPeer",
       }
-  yield* findPoolWarnings(facts)
+  yield* findAddressPoolWarnings(facts)
   yield* findUnknownAnnotations("IPAddressPool", facts.pools)
   yield* findUnknownAnnotations("L2Advertisement", facts.l2Advertisements)
   yield* findUnknownAnnotations("BGPAdvertisement", facts.bgpAdvertisements)
@@ -73,7 +73,7 @@ function* findUnknownAnnotations(
   kind: ConfigurationKind,
   all: readonly ResourceFacts<unknown>[],
 ): Iterable<ConfigurationWarning> {
-  const known = Object.keys(troupeAnnotations[kind] ?? {})
+  const known = Object.keys(troupeAnnotationsByKind[kind] ?? {})
   for (const { name, annotations = {} } of all)
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue

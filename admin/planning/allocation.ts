@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
-import { sortServicesForAddressAdoption } from "../../actors/allocator/allocator-state.ts"
-import { needsReconcile } from "../../actors/allocator/allocator.ts"
+import { sortServicesForAddressRestore } from "../../actors/allocator/allocator-state.ts"
+import { needsAllocationReconcile } from "../../actors/allocator/allocator.ts"
 import { readAddressAssignment } from "../../actors/allocator/service.ts"
 import { parseDurationMs } from "../../common/duration.ts"
 import { decodeAddressProbeConflicts, addressProbeConfigMapName } from "../../config/address-probes.ts"
@@ -11,18 +11,21 @@ import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { AllocationTable } from "../../decisions/allocation/allocation-table.ts"
 import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
-import { decideAllocation, releasesAddress } from "../../decisions/allocation/decide.ts"
-import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
-import { findAddressesInConfiguration, findAddressesInServices } from "../../decisions/allocation/addresses-in-use.ts"
+import { decideAllocation, hasReleasedAddressOrPort } from "../../decisions/allocation/decide.ts"
+import { buildDesiredServiceStatus, applyPendingStatusWrite } from "../../decisions/allocation/pending-write.ts"
+import {
+  findNodeAndPeerAddressesInUse,
+  findServiceAddressesNotFromPools,
+} from "../../decisions/allocation/addresses-in-use.ts"
 import type { AllocationVerdict } from "../../decisions/allocation/outcome.ts"
 import { ServiceReconcileQueue } from "../../decisions/allocation/reconcile-queue.ts"
 import { parseCurrentAddresses } from "../../decisions/allocation/request.ts"
 import { AddressReservationTracker } from "../../decisions/allocation/reservations.ts"
 import { asStringMap } from "../../kubernetes/client/json.ts"
-import { toObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
+import { toKubernetesObjectKey, type KubernetesObjectMap } from "../manifests/objects.ts"
 
 /** The controller's allocation decision from one simulated reconcile of a Service. */
-export interface SimulatedReconcile {
+export interface SimulatedServiceAllocation {
   readonly key: ServiceKey
   readonly verdict: AllocationVerdict
 }
@@ -66,7 +69,7 @@ export class AllocationSimulator {
   constructor(options: SimulationOptions) {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
-      asStringMap(objects?.get(toObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
+      asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
     // After `troupe addresses import`, the ConfigMap may not state yet how long addresses stay reserved. Assume the default,
     // 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
@@ -87,7 +90,7 @@ export class AllocationSimulator {
 
   /** Applies a configuration. If the pools are invalid, returns their errors and keeps the previous pools. */
   configure(configuration: ConfigurationFacts): readonly ValidationError[] {
-    this.#reservations.setKnownUses("configuration", findAddressesInConfiguration(configuration))
+    this.#reservations.setKnownUses("configuration", findNodeAndPeerAddressesInUse(configuration))
     const compiled = compileConfiguration(selectResourcesForAllocation(configuration), {
       namespace: this.#options.namespace,
     })
@@ -101,8 +104,11 @@ export class AllocationSimulator {
     const { key } = facts
     const { loadBalancerClass } = this.#options
     const entry = this.#services.get(key)
-    this.#reservations.setKnownUses(key, findAddressesInServices(facts, loadBalancerClass))
-    if ((facts.loadBalancerClass ?? "") !== loadBalancerClass || (entry === undefined && !needsReconcile(facts))) {
+    this.#reservations.setKnownUses(key, findServiceAddressesNotFromPools(facts, loadBalancerClass))
+    if (
+      (facts.loadBalancerClass ?? "") !== loadBalancerClass ||
+      (entry === undefined && !needsAllocationReconcile(facts))
+    ) {
       this.#services.delete(key)
       this.#reservations.retention.release(key, nowMs)
       if (this.#table.release(key)) this.#requeueWaiting()
@@ -116,8 +122,8 @@ export class AllocationSimulator {
    * Reconciles the queued Services until the queue is empty. Set `expectsPools` if more pools will be applied later. A Service
    * then stays queued if its reserved previous address belongs to a pool that does not exist yet.
    */
-  settle({ expectsPools = false } = {}): readonly SimulatedReconcile[] {
-    const results: SimulatedReconcile[] = []
+  settle({ expectsPools = false } = {}): readonly SimulatedServiceAllocation[] {
+    const results: SimulatedServiceAllocation[] = []
     const deferred: ServiceFacts[] = []
     const pools = this.#pools
     if (pools === undefined) return results
@@ -137,7 +143,7 @@ export class AllocationSimulator {
       entry.facts = applyVerdict(entry.facts, verdict)
       this.#reservations.retention.update(entry.facts, parseCurrentAddresses(entry.facts), pools, nowMs)
       results.push({ key, verdict })
-      if (releasesAddress(before, this.#table.getAssignment(key))) this.#requeueWaiting()
+      if (hasReleasedAddressOrPort(before, this.#table.getAssignment(key))) this.#requeueWaiting()
     }
     for (const facts of deferred) this.#queue.add(facts)
     return results
@@ -183,7 +189,7 @@ export class AllocationSimulator {
     this.#pools = pools
     this.#reservations.markAllChanged()
     this.#queue.clear()
-    for (const key of sortServicesForAddressAdoption(
+    for (const key of sortServicesForAddressRestore(
       [...this.#services].map(([key, { facts }]) => [key, { facts, last: { assignment: before.getAssignment(key) } }]),
     )) {
       const facts = this.facts(key)
@@ -197,6 +203,6 @@ export class AllocationSimulator {
 }
 
 function applyVerdict(facts: ServiceFacts, { decision }: AllocationVerdict): ServiceFacts {
-  const desired = decision.hasChanged ? buildDesiredStatus(facts, facts, decision, false) : undefined
-  return desired === undefined ? facts : applyPendingWrite(facts, { desired })
+  const desired = decision.hasChanged ? buildDesiredServiceStatus(facts, facts, decision, false) : undefined
+  return desired === undefined ? facts : applyPendingStatusWrite(facts, { desired })
 }

@@ -1,9 +1,12 @@
-import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2Reason, type Layer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
+import {
+  describeLayer2AnnouncementReason,
+  type Layer2AnnouncementReason,
+} from "../../decisions/announcement/layer2-reasons.ts"
 import { describeCommonAnnouncementReason } from "../../decisions/announcement/service.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { listBgpReasons, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listBgpAnnouncementReasons, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { deduplicate } from "../../diagnosis/text.ts"
 
 /** The changes to the layer 2 node and the BGP routes of one Service. `changes` is false if there are none. */
@@ -43,7 +46,9 @@ export function compareAnnouncements(before: ServiceAnnouncers, after: ServiceAn
       stops: groupRoutes(stops),
       reasons: deduplicate(
         [...changed].flatMap(
-          (node) => describeRejection(after, node) ?? listBgpReasons(after.verdicts.get(node)).map(describeBgpReason),
+          (node) =>
+            describeRejection(after, node) ??
+            listBgpAnnouncementReasons(after.verdicts.get(node)).map(describeBgpAnnouncementReason),
         ),
       ),
     },
@@ -71,12 +76,15 @@ const groupRoutes = (routes: Routes): readonly PlannedBgpRoute[] =>
 /** Explains why the elected node announces the address by layer 2. If no node is elected, explains why each node does not. */
 function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   const leader = after.layer2?.node
-  if (leader !== undefined) return listLayer2Reasons(after.verdicts.get(leader)).map(describeLayer2Reason)
-  const describeKnown = (reason: Layer2Reason) =>
-    reason.rule === "members-unknown" ? [] : [describeLayer2Reason(reason)]
+  if (leader !== undefined)
+    return listLayer2AnnouncementReasons(after.verdicts.get(leader)).map(describeLayer2AnnouncementReason)
+  const describeKnown = (reason: Layer2AnnouncementReason) =>
+    reason.rule === "members-unknown" ? [] : [describeLayer2AnnouncementReason(reason)]
   return deduplicate(
     [...after.verdicts.keys()].flatMap(
-      (node) => describeRejection(after, node) ?? listLayer2Reasons(after.verdicts.get(node)).flatMap(describeKnown),
+      (node) =>
+        describeRejection(after, node) ??
+        listLayer2AnnouncementReasons(after.verdicts.get(node)).flatMap(describeKnown),
     ),
   )
 }

@@ -5,12 +5,12 @@ import {
   findServicesSharingAddresses,
   buildSharedAddressElection,
 } from "../../decisions/announcement/shared-address.ts"
-import { NamesByKeyIndex } from "../../common/collections.ts"
+import { ObjectNamesByKeyIndex } from "../../common/collections.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts, EndpointFacts, NodeFacts, ServiceFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -66,7 +66,7 @@ export function compileActiveConfiguration(
 function createSharerLookup({ services, endpoints }: ClusterFacts): ActiveSpeakerConfiguration["listSharers"] {
   const listAddresses = (service: ServiceFacts | undefined) =>
     service?.ingress.flatMap(({ ip }) => parseIp(ip) ?? []) ?? []
-  const byAddress = new NamesByKeyIndex<Ip>()
+  const byAddress = new ObjectNamesByKeyIndex<Ip>()
   for (const [key, service] of services) byAddress.update(key, [], listAddresses(service))
   return (own) =>
     [
@@ -116,7 +116,7 @@ export interface AnnouncementPredictionContext {
 }
 
 /** An empty result, in which no node announces the Service. It is used for a Service that does not exist. */
-export const noAnnouncements: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
+export const emptyServiceAnnouncers: ServiceAnnouncers = { bgp: [], verdicts: new Map() }
 
 /**
  * Predicts which nodes announce a Service. By default, the remaining nodes skip the layer 2 election once its winner is known.
@@ -202,5 +202,5 @@ function buildClusterView(
 /** Returns the names of the BGPPeers that select the node. */
 const listNodePeers = (snapshot: ConfigurationSnapshot, node: NodeFacts | undefined): readonly string[] =>
   snapshot.peers
-    .filter(({ nodeSelectors }) => isEmptyOrMatchesAny(nodeSelectors, node?.labels ?? {}))
+    .filter(({ nodeSelectors }) => matchesAnySelectorOrIsEmpty(nodeSelectors, node?.labels ?? {}))
     .map(({ name }) => name)

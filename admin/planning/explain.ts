@@ -1,9 +1,9 @@
-import { checkPoolAccess, rankPools } from "../../decisions/allocation/compatibility.ts"
+import { checkPoolAccess, rankPoolsForAutoAssignment } from "../../decisions/allocation/compatibility.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
   describeAllocationRefusal,
-  assignmentMethodText,
+  assignmentMethodDescriptions,
 } from "../../decisions/allocation/reasons.ts"
 import {
   allocatedFromPoolAnnotation,
@@ -12,15 +12,15 @@ import {
   getAddressSharingConstraints,
   getRequestedPools,
 } from "../../decisions/allocation/request.ts"
-import { describeBgpReason } from "../../decisions/announcement/bgp.ts"
-import { describeLayer2Reason } from "../../decisions/announcement/layer2-reasons.ts"
+import { describeBgpAnnouncementReason } from "../../decisions/announcement/bgp.ts"
+import { describeLayer2AnnouncementReason } from "../../decisions/announcement/layer2-reasons.ts"
 import { describeCommonAnnouncementReason, type AnnouncementVerdict } from "../../decisions/announcement/service.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
-import { formatObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
+import { formatKubernetesObjectId, type KubernetesObjectMap } from "../manifests/objects.ts"
 import {
   type SpeakerReportedStatus,
   type ReportedBgpSession,
@@ -28,7 +28,7 @@ import {
 } from "../manifests/reported-status.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
 import { findAnnotationWarnings } from "../../diagnosis/annotations.ts"
-import { listElectionCandidates, listLayer2Reasons } from "../../diagnosis/steps/unannounced/reasons.ts"
+import { listElectionCandidates, listLayer2AnnouncementReasons } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { isBgpSessionEstablished } from "../status/session-states.ts"
 import { AllocationSimulator } from "./allocation.ts"
 import { predictAnnouncements, type ActiveSpeakerConfiguration, compileActiveConfiguration } from "./announcements.ts"
@@ -142,7 +142,7 @@ function explainOne(
           `the last valid pools stay active because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
       ...facts.unreadable.map(
-        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(active.omitted === undefined || options.live !== undefined
         ? []
@@ -206,7 +206,7 @@ function explainAllocation(
  * tries them.
  */
 function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
-  const { pinned, open } = rankPools(service, pools)
+  const { pinned, open } = rankPoolsForAutoAssignment(service, pools)
   const tried = [...pinned, ...open]
   const order = [...tried, ...[...pools.values()].filter((pool) => !tried.includes(pool))]
   const requested = parseRequestedAddresses(service)
@@ -217,7 +217,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
     const refused = checkPoolAccess(pool, service)
     const describeResult = (): string => {
       if (assigned?.pool.split(",").includes(pool.name))
-        return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodText[assigned.method]})`
+        return `would assign ${assigned.addresses.join(", ")} (${assignmentMethodDescriptions[assigned.method]})`
       if (refusals.length > 0) return [...new Set(refusals.map(describeAllocationReason))].join("; ")
       if (refused !== undefined) return describeAllocationRefusal(refused)
       if (requested.ok && requested.value.length > 0) return "skipped: the Service requests specific addresses"
@@ -256,9 +256,9 @@ function explainAnnouncements(
   const written = active.omitted === undefined || live !== undefined ? undefined : reported.announced.get(service.key)
   const leader = layer2?.node ?? written?.layer2[0]
   const decided = layer2 && verdicts.get(layer2.node)
-  const election = listLayer2Reasons(decided)
+  const election = listLayer2AnnouncementReasons(decided)
     .filter(({ rule }) => rule === "election" || rule === "candidate-excluded")
-    .map(describeLayer2Reason)
+    .map(describeLayer2AnnouncementReason)
   const unevaluated = [...nodes.keys()].filter((node) => !verdicts.has(node)).sort()
   return omitUndefined({
     layer2: leader,
@@ -325,12 +325,12 @@ function describeLayer2Reasons(
   const own = verdict.decision.layer2.reasons.filter(
     ({ rule }) => rule !== "election" && (leader === undefined || rule !== "candidate-excluded"),
   )
-  return isLeader || own.length > 0 ? own.map(describeLayer2Reason) : [`${leader ?? "no node"} is elected`]
+  return isLeader || own.length > 0 ? own.map(describeLayer2AnnouncementReason) : [`${leader ?? "no node"} is elected`]
 }
 
 function describeBgpReasons(verdict: AnnouncementVerdict, peers: number): readonly string[] {
   if (verdict.decision.kind !== "considered") return verdict.reasons.map(describeCommonAnnouncementReason)
   const { decision, reasons } = verdict.decision.bgp
-  if (decision.kind === "withhold") return reasons.map(describeBgpReason)
+  if (decision.kind === "withhold") return reasons.map(describeBgpAnnouncementReason)
   return [peers === 0 ? "there is no BGPPeer for this node" : "none of the advertisement's BGPPeers selects this node"]
 }

@@ -6,23 +6,23 @@ import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { simulateKubectlApply, hasSameObjectContent } from "../manifests/apply.ts"
-import { checkResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
+import { checkMetallbResourceNamespace, validateMetallbResource } from "../manifests/check-object.ts"
 import { type ClusterIpFamilies, applyServiceDefaults, inferClusterFamilies } from "../manifests/complete-service.ts"
 import { type ClusterFacts, buildClusterFacts } from "../manifests/facts.ts"
 import {
-  getObjectId,
-  formatObjectId,
+  getKubernetesObjectId,
+  formatKubernetesObjectId,
   isMetalLBResource,
-  toObjectKey,
+  toKubernetesObjectKey,
   type KubernetesObjectMap,
 } from "../manifests/objects.ts"
 import type { Manifest } from "../manifests/parse.ts"
-import { AllocationSimulator, type SimulatedReconcile } from "./allocation.ts"
+import { AllocationSimulator, type SimulatedServiceAllocation } from "./allocation.ts"
 import {
   predictAnnouncements,
   type ActiveSpeakerConfiguration,
   compileActiveConfiguration,
-  noAnnouncements,
+  emptyServiceAnnouncers,
   type AnnouncementPredictionContext,
 } from "./announcements.ts"
 import { type AnnouncementChange, compareAnnouncements } from "./announcement-change.ts"
@@ -85,7 +85,7 @@ export function planManifestChanges(
   const due = new Set(allocation.settle().flatMap(({ key, verdict }) => (verdict.decision.hasChanged ? [key] : [])))
 
   const applying = applyAll(present, manifests, installNamespace)
-  const reconciles: SimulatedReconcile[] = []
+  const reconciles: SimulatedServiceAllocation[] = []
   const existingPools = allocation.pools
   let refused: readonly ValidationError[] = initialErrors
   for (const { key, object } of applying.steps) {
@@ -106,12 +106,12 @@ export function planManifestChanges(
     ...[...after.errors, ...refused]
       .map(({ object, field, text, other }) =>
         omitUndefined<ManifestPlanError>({
-          object: formatObjectId({ ...object, namespace: installNamespace }),
+          object: formatKubernetesObjectId({ ...object, namespace: installNamespace }),
           field,
           text:
             other === undefined
               ? text
-              : `${text} of ${formatObjectId({ ...object, namespace: installNamespace, name: other })}`,
+              : `${text} of ${formatKubernetesObjectId({ ...object, namespace: installNamespace, name: other })}`,
         }),
       )
       .filter(({ object, text }, i, all) => all.findIndex((f) => f.object === object && f.text === text) === i),
@@ -138,7 +138,7 @@ export function planManifestChanges(
         ? ["the current configuration is invalid, so the current announcements are unknown"]
         : []),
       ...planned.unreadable.map(
-        ({ id, text }) => `${formatObjectId(id)} is ignored because it does not match its schema: ${text}`,
+        ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
       ),
       ...(current.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
       ...applying.notes,
@@ -170,26 +170,26 @@ function applyAll(
   const errors: ManifestPlanError[] = []
   const notes: string[] = []
   for (const { object: manifest } of manifests) {
-    const id = getObjectId(manifest, installNamespace)
-    const key = toObjectKey(id)
+    const id = getKubernetesObjectId(manifest, installNamespace)
+    const key = toKubernetesObjectKey(id)
     const existing = objects.get(key)
     const schemaErrors = [
       ...validateMetallbResource(manifest).errors,
-      ...checkResourceNamespace(manifest, installNamespace),
+      ...checkMetallbResourceNamespace(manifest, installNamespace),
     ]
     for (const { path, text } of schemaErrors)
-      errors.push(omitUndefined({ object: formatObjectId(id), field: path || undefined, text }))
+      errors.push(omitUndefined({ object: formatKubernetesObjectId(id), field: path || undefined, text }))
     const next = applyDefaults(simulateKubectlApply(existing, manifest), families, existing)
     const isUnchanged = existing !== undefined && hasSameObjectContent(applyDefaults(existing, families), next)
     const change =
       schemaErrors.length > 0 ? "refused" : isUnchanged ? "none" : existing === undefined ? "create" : "change"
-    changes.push({ object: formatObjectId(id), change })
+    changes.push({ object: formatKubernetesObjectId(id), change })
     if (change === "refused" || change === "none") continue
     objects.set(key, next)
     steps.push({ key, object: next })
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
-        `${formatObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
+        `${formatKubernetesObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
       )
   }
   const isConfiguration = (object: JsonObject) =>
@@ -241,7 +241,7 @@ function createComparer(
   planned: ClusterFacts,
   after: ActiveSpeakerConfiguration,
   allocation: AllocationSimulator,
-  reconciles: readonly SimulatedReconcile[],
+  reconciles: readonly SimulatedServiceAllocation[],
   { loadBalancerClass }: ManifestPlanOptions,
 ): (key: ServiceKey) => PlannedServiceChange | undefined {
   const reconcilesByService = Map.groupBy(reconciles, ({ key }) => key)
@@ -256,7 +256,7 @@ function createComparer(
     endpoints: EndpointFacts | undefined,
     active: ActiveSpeakerConfiguration,
     at: AnnouncementPredictionContext,
-  ) => (facts === undefined ? noAnnouncements : predictAnnouncements(facts, endpoints, active, at))
+  ) => (facts === undefined ? emptyServiceAnnouncers : predictAnnouncements(facts, endpoints, active, at))
   return (key) => {
     const previous = current.services.get(key)
     const written = planned.services.get(key)
@@ -292,7 +292,7 @@ function createComparer(
 const listAddresses = (service: ServiceFacts | undefined): readonly string[] =>
   service === undefined ? [] : listServiceAddresses({ service })
 
-const listReasons = (reconciles: readonly SimulatedReconcile[]): readonly string[] => {
+const listReasons = (reconciles: readonly SimulatedServiceAllocation[]): readonly string[] => {
   const changing = reconciles.filter(({ verdict }) => verdict.decision.hasChanged)
   return (changing.length > 0 ? changing : reconciles.slice(-1)).flatMap(({ verdict }) =>
     verdict.reasons.map(describeAllocationReason),

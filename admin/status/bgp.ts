@@ -1,7 +1,7 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import type { BfdSessionReport } from "../../actors/bfd/messages.ts"
 import type {
-  NegotiatedParametersReport,
+  NegotiatedBgpParametersReport,
   BgpMessageCounts,
   AdvertisedRoutesReport,
   BgpSessionReport,
@@ -115,7 +115,7 @@ function describeLastNotification({ lastNotification }: BgpSessionReport): strin
   return [["last NOTIFICATION", `${direction} ${formatTime(atMs)}: ${text} (code ${code}, subcode ${subcode})`]]
 }
 
-function describeNegotiated(negotiated: NegotiatedParametersReport): string[][] {
+function describeNegotiated(negotiated: NegotiatedBgpParametersReport): string[][] {
   const { holdSeconds, keepaliveSeconds, families, restart } = negotiated
   const timers =
     holdSeconds === 0

@@ -1,5 +1,5 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
-import type { CheckOutcome } from "../../diagnosis/summary.ts"
+import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
 import { formatList } from "../../diagnosis/text.ts"
 
 /**
@@ -9,22 +9,22 @@ import { formatList } from "../../diagnosis/text.ts"
 export function checkSpeakerHealth(
   statuses: readonly SpeakerStatus[],
   silent: Iterable<string> = [],
-): readonly CheckOutcome[] {
+): readonly DiagnosticCheckOutcome[] {
   const problems = statuses.flatMap((status) => listProblems(status).map((text) => ({ node: status.node, text })))
   return [
     ...[...Map.groupBy(problems, ({ text }) => text)].map(
-      ([text, all]): CheckOutcome => ({
+      ([text, all]): DiagnosticCheckOutcome => ({
         result: "failed",
         message: `${formatList(all.map(({ node }) => node))}: ${text}`,
       }),
     ),
     ...statuses.map(
-      ({ node, synced }): CheckOutcome =>
+      ({ node, synced }): DiagnosticCheckOutcome =>
         synced
           ? { result: "passed", message: `the speaker on ${node} is running` }
           : { result: "unknown", message: `the speaker on ${node} has not completed its initial sync` },
     ),
-    ...[...silent].map((message): CheckOutcome => ({ result: "unknown", message })),
+    ...[...silent].map((message): DiagnosticCheckOutcome => ({ result: "unknown", message })),
   ]
 }
 

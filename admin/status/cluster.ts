@@ -1,8 +1,8 @@
 import { diagnose } from "../../diagnosis/diagnose.ts"
-import type { CheckOutcome } from "../../diagnosis/summary.ts"
+import type { DiagnosticCheckOutcome } from "../../diagnosis/summary.ts"
 import { describeGossipPartitions } from "../../diagnosis/warnings.ts"
 import { pluralize } from "../../diagnosis/text.ts"
-import type { GatheredClusterState } from "../diagnose/gather.ts"
+import type { DiagnosisClusterState } from "../diagnose/gather.ts"
 import { buildDiagnosisInputIndex } from "../diagnose/diagnosis-index.ts"
 import { formatDiagnosisFailures } from "../diagnose/text.ts"
 import { checkSpeakerHealth } from "./checks.ts"
@@ -17,9 +17,9 @@ const controllerChecks = {
  * Checks the health of the Services, the configuration, the controller and the speakers. The returned `scope` lists what was
  * checked, for the summary line.
  */
-export function checkClusterHealth(gathered: GatheredClusterState): {
+export function checkClusterHealth(gathered: DiagnosisClusterState): {
   readonly scope: string
-  readonly checks: readonly CheckOutcome[]
+  readonly checks: readonly DiagnosticCheckOutcome[]
 } {
   const { statuses, silent, controller, missing, unreachable } = gathered
   const { services, getInput, configurationErrors, gossipPartitions } = buildDiagnosisInputIndex(gathered)
@@ -37,7 +37,7 @@ export function checkClusterHealth(gathered: GatheredClusterState): {
   return {
     scope: `${pluralize(diagnoses.length, "Service")}, ${pluralize(statuses.length, "speaker")}, the controller and the configuration`,
     checks: [
-      ...failures.map((message): CheckOutcome => ({ result: "failed", message })),
+      ...failures.map((message): DiagnosticCheckOutcome => ({ result: "failed", message })),
       controllerChecks[controller],
       ...checkSpeakerHealth(statuses, unreachable === undefined ? silent.values() : [unreachable]),
     ],

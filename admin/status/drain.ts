@@ -1,11 +1,11 @@
-import type { DrainedService, DrainStatus } from "../../actors/announcer/drain-messages.ts"
-import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { ServiceDrainProgress, DrainStatus } from "../../actors/announcer/drain-messages.ts"
+import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the progress of a drain: the node, each Service and protocol, and the routes that are not withdrawn yet. */
 export function describeDrainStatus({ node, ineligibleReason, services, routes, done }: DrainStatus): string {
   const state = ineligibleReason === undefined ? "announces" : done ? "announces nothing" : "hands over"
-  const reason = ineligibleReason === undefined ? "it is not drained" : describeIneligibleReason(ineligibleReason)
+  const reason = ineligibleReason === undefined ? "it is not drained" : describeNodeIneligibleReason(ineligibleReason)
   const rows = services.map((drained) => [
     `  ${drained.service}`,
     drained.protocol,
@@ -18,7 +18,7 @@ export function describeDrainStatus({ node, ineligibleReason, services, routes, 
   return [`${node} ${state}: ${reason}`, ...(rows.length === 0 ? [] : [formatTable(rows)]), ...left].join("\n")
 }
 
-function describe({ state, to, isOnlyCandidate }: DrainedService): string {
+function describe({ state, to, isOnlyCandidate }: ServiceDrainProgress): string {
   switch (state) {
     case "announced":
       return isOnlyCandidate

@@ -1,6 +1,6 @@
 import type { HeartbeatStatus } from "../../cluster/liveness/segment.ts"
 import type { ElectionPoliciesStatus, SpeakerStatus, SplitBrainWitnessStatus } from "../../actors/announcer/messages.ts"
-import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
 import { formatTable } from "../table.ts"
@@ -68,7 +68,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
     ["API server", describeConnection(synced, connection)],
     ...(status.ineligibleReason === undefined
       ? []
-      : [["announces", `no: ${describeIneligibleReason(status.ineligibleReason)}`]]),
+      : [["announces", `no: ${describeNodeIneligibleReason(status.ineligibleReason)}`]]),
     ["configuration", [configured, ...configuration.errors].join("; ")],
     ["gossip", describeGossip(gossip)],
     ["liveness", liveness === undefined ? "disabled" : [liveness.state, liveness.reason].filter(Boolean).join(": ")],

@@ -1,12 +1,12 @@
 import type { SpeakerStatus } from "../../actors/announcer/messages.ts"
 import { toSingleLine } from "../../common/plain-text.ts"
-import { describeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
-import type { CheckSummary } from "../../diagnosis/summary.ts"
+import { describeNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import type { DiagnosticCheckSummary } from "../../diagnosis/summary.ts"
 import { pluralize, toSentence } from "../../diagnosis/text.ts"
 import { formatTable } from "../table.ts"
 
 /** Formats the health summary that `troupe status` prints. `scope` names what was checked. */
-export function describeCheckSummary({ state, failed, unknown }: CheckSummary, scope: string): string {
+export function describeHealthCheckSummary({ state, failed, unknown }: DiagnosticCheckSummary, scope: string): string {
   if (state === "works")
     return `No problems found in ${scope}.\nTraffic was not tested. To test it, run: troupe diagnose`
   const formatSection = (title: string, messages: readonly string[]) =>
@@ -35,7 +35,9 @@ export function formatSpeakerTable(statuses: readonly SpeakerStatus[]): string {
     ]
   })
   const notes = statuses.flatMap(({ node, ineligibleReason }) =>
-    ineligibleReason === undefined ? [] : `${node} announces nothing: ${describeIneligibleReason(ineligibleReason)}`,
+    ineligibleReason === undefined
+      ? []
+      : `${node} announces nothing: ${describeNodeIneligibleReason(ineligibleReason)}`,
   )
   return [
     formatTable([["NODE", "L2 SERVICES", "BGP SERVICES", "BGP SESSIONS", "GOSSIP MEMBERS"], ...rows]),

@@ -1,12 +1,17 @@
 import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, getOwnProperty, isObject } from "../object.ts"
-import { getFieldSchema, toKeyedItemPathElement, getFieldMergeStrategy, toSetItemPathElement } from "../schema/shape.ts"
-import { FieldSet } from "./set.ts"
+import {
+  getFieldSchema,
+  toManagedFieldsListItemKey,
+  getFieldMergeStrategy,
+  toManagedFieldsValueKey,
+} from "../schema/shape.ts"
+import { FieldPathSet } from "./set.ts"
 
-export interface ChangedFieldSets {
-  readonly added: FieldSet
-  readonly removed: FieldSet
-  readonly modified: FieldSet
+export interface ChangedFieldPaths {
+  readonly added: FieldPathSet
+  readonly removed: FieldPathSet
+  readonly modified: FieldPathSet
 }
 
 /**
@@ -17,8 +22,8 @@ export function findChangedFields(
   schema: OpenApiSchema | undefined,
   before: unknown,
   after: unknown,
-): ChangedFieldSets {
-  const result = { added: new FieldSet(), removed: new FieldSet(), modified: new FieldSet() }
+): ChangedFieldPaths {
+  const result = { added: new FieldPathSet(), removed: new FieldPathSet(), modified: new FieldPathSet() }
   walk(schema, before, after, [], result)
   return result
 }
@@ -28,7 +33,7 @@ function walk(
   old: unknown,
   now: unknown,
   path: readonly string[],
-  out: ChangedFieldSets,
+  out: ChangedFieldPaths,
 ): void {
   if (old === undefined || old === null) {
     if (now !== undefined && now !== null) insertAll(schema, now, path, out.added)
@@ -52,7 +57,12 @@ function walk(
 }
 
 /** Adds the paths of a value and of all its descendants. */
-function insertAll(schema: OpenApiSchema | undefined, value: unknown, path: readonly string[], into: FieldSet): void {
+function insertAll(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  path: readonly string[],
+  into: FieldPathSet,
+): void {
   if (path.length > 0) into.insert(path)
   for (const [step, part] of listChildFields(schema, value)) {
     if (part.value !== undefined && part.value !== null) insertAll(part.schema, part.value, [...path, step], into)
@@ -63,8 +73,8 @@ function insertAll(schema: OpenApiSchema | undefined, value: unknown, path: read
  * Returns the paths of the fields that a field manager owns after it applies `value` by server-side apply. For a map or list, the
  * result has the paths of the entries, but not the path of the map or list itself.
  */
-export function computeAppliedFields(schema: OpenApiSchema | undefined, value: unknown): FieldSet {
-  const result = new FieldSet()
+export function computeFieldsOwnedByApply(schema: OpenApiSchema | undefined, value: unknown): FieldPathSet {
+  const result = new FieldPathSet()
   const visit = (schema: OpenApiSchema | undefined, value: unknown, path: readonly string[]): void => {
     const parts = listChildFields(schema, value)
     const isListItem = /^[kv]:/.test(path.at(-1) ?? "")
@@ -77,26 +87,26 @@ export function computeAppliedFields(schema: OpenApiSchema | undefined, value: u
   return result
 }
 
-export interface ChildField {
+export interface FieldValueWithSchema {
   readonly value: unknown
   readonly schema: OpenApiSchema | undefined
 }
 
 /**
- * Returns the fields or list items of a value that can each have their own field manager. The keys are `FieldSet` path elements,
+ * Returns the fields or list items of a value that can each have their own field manager. The keys are `FieldPathSet` path elements,
  * such as `f:name`. Scalars and atomic values have no children.
  */
-export function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, ChildField> {
-  const parts = new Map<string, ChildField>()
+export function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
+  const parts = new Map<string, FieldValueWithSchema>()
   const shape = getFieldMergeStrategy(schema, value)
   if (shape === "map" && isObject(value)) {
     for (const key of Object.keys(value))
       parts.set(`f:${key}`, { value: getOwnProperty(value, key), schema: getFieldSchema(schema, key) })
   } else if (shape === "set" && Array.isArray(value)) {
-    for (const item of value) parts.set(toSetItemPathElement(item), { value: item, schema: schema?.items })
+    for (const item of value) parts.set(toManagedFieldsValueKey(item), { value: item, schema: schema?.items })
   } else if (shape === "keyed-list" && Array.isArray(value)) {
     for (const item of value)
-      if (isObject(item)) parts.set(toKeyedItemPathElement(schema, item), { value: item, schema: schema?.items })
+      if (isObject(item)) parts.set(toManagedFieldsListItemKey(schema, item), { value: item, schema: schema?.items })
   }
   return parts
 }

@@ -2,9 +2,9 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { OpenApiSchema } from "../definition.ts"
 import { isJsonEqual, isObject, type KubeObject, type ManagedFieldsEntry, omit } from "../object.ts"
 import { ApiError } from "../status.ts"
-import { computeAppliedFields, findChangedFields } from "./compare.ts"
+import { computeFieldsOwnedByApply, findChangedFields } from "./compare.ts"
 import { mergeAppliedFields, removeNoLongerAppliedFields } from "./merge.ts"
-import { FieldSet } from "./set.ts"
+import { FieldPathSet } from "./set.ts"
 
 // Field ownership (`metadata.managedFields`) and server-side apply.
 
@@ -13,13 +13,13 @@ interface Manager {
   readonly operation: "Apply" | "Update"
   readonly apiVersion: string
   readonly subresource: string
-  fields: FieldSet
+  fields: FieldPathSet
   time: string | undefined
 }
 
 type Managers = Map<string, Manager>
 
-export interface FieldManagerWrite {
+export interface ManagedFieldsWriteContext {
   readonly manager: string
   readonly apiVersion: string
   readonly subresource: string
@@ -58,7 +58,7 @@ const unowned = [
 export function updateManagedFields(
   old: KubeObject,
   updated: KubeObject,
-  write: FieldManagerWrite,
+  write: ManagedFieldsWriteContext,
 ): ManagedFieldsEntry[] {
   // Like kube-apiserver, ignore the `managedFields` in a request for a subresource.
   const submitted = write.subresource === "" ? updated.metadata.managedFields : undefined
@@ -91,13 +91,13 @@ export function updateManagedFields(
 export function serverSideApply(
   live: KubeObject,
   applied: KubeObject,
-  write: FieldManagerWrite,
+  write: ManagedFieldsWriteContext,
   shouldForce: boolean,
 ): KubeObject {
   const managers = decode(live.metadata.managedFields)
   const key = getManagerKey(write.manager, "Apply", write)
   const before = managers.get(key)
-  const fields = selectOwnable(computeAppliedFields(write.schema, withoutManagedFields(applied)), write)
+  const fields = selectOwnable(computeFieldsOwnedByApply(write.schema, withoutManagedFields(applied)), write)
   const own: Manager = {
     name: write.manager,
     operation: "Apply",
@@ -110,12 +110,12 @@ export function serverSideApply(
   const base = withoutManagedFields(live)
   let merged = mergeAppliedFields(write.schema, base, withoutManagedFields(applied))
   if (before !== undefined) {
-    const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldSet())
+    const owned = [...managers.values()].reduce((all, manager) => all.union(manager.fields), new FieldPathSet())
     merged = removeNoLongerAppliedFields(write.schema, merged, before.fields.difference(owned), owned)
   }
   const changes = findChangedFields(write.schema, base, merged)
   const changed = changes.added.union(changes.modified)
-  const clashes = new Map<Manager, FieldSet>()
+  const clashes = new Map<Manager, FieldPathSet>()
   for (const [other, manager] of managers) {
     const clash = manager.fields.intersection(changed)
     if (other !== key && !clash.isEmpty) clashes.set(manager, clash)
@@ -134,7 +134,7 @@ export function serverSideApply(
   }
 }
 
-function toConflictError(clashes: ReadonlyMap<Manager, FieldSet>): ApiError {
+function toConflictError(clashes: ReadonlyMap<Manager, FieldPathSet>): ApiError {
   const byManager = [...clashes]
     .map(([manager, fields]) => ({
       owner: formatManager(manager),
@@ -176,8 +176,8 @@ function withoutManagedFields(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
 
-function selectOwnable(fields: FieldSet, write: FieldManagerWrite): FieldSet {
-  const metadata = new FieldSet()
+function selectOwnable(fields: FieldPathSet, write: ManagedFieldsWriteContext): FieldPathSet {
+  const metadata = new FieldPathSet()
   metadata.insert(["f:metadata"])
   let result = fields.difference(metadata)
   for (const path of unowned) result = result.without(path)
@@ -204,7 +204,7 @@ function decode(entries: readonly ManagedFieldsEntry[] | undefined): Managers {
       operation: entry.operation,
       apiVersion,
       subresource,
-      fields: FieldSet.fromJson(entry.fieldsV1),
+      fields: FieldPathSet.fromJson(entry.fieldsV1),
       time: entry.time,
     })
   }

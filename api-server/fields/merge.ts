@@ -1,7 +1,12 @@
 import type { OpenApiSchema } from "../definition.ts"
 import { cloneJson, getOwnProperty, isObject, type JsonObject, setOwnProperty } from "../object.ts"
-import { getFieldSchema, toKeyedItemPathElement, getFieldMergeStrategy, toSetItemPathElement } from "../schema/shape.ts"
-import type { FieldSet } from "./set.ts"
+import {
+  getFieldSchema,
+  toManagedFieldsListItemKey,
+  getFieldMergeStrategy,
+  toManagedFieldsValueKey,
+} from "../schema/shape.ts"
+import type { FieldPathSet } from "./set.ts"
 
 /** Merges the applied configuration into the live value. Maps and keyed lists are merged, and other values are replaced. */
 export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unknown, applied: unknown): unknown {
@@ -33,8 +38,8 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 export function removeNoLongerAppliedFields(
   schema: OpenApiSchema | undefined,
   value: unknown,
-  removed: FieldSet,
-  kept: FieldSet | undefined,
+  removed: FieldPathSet,
+  kept: FieldPathSet | undefined,
 ): unknown {
   const shape = getFieldMergeStrategy(schema, value)
   if (shape === "map" && isObject(value)) {
@@ -63,8 +68,8 @@ export function removeNoLongerAppliedFields(
 function removeFromChild(
   schema: OpenApiSchema | undefined,
   value: unknown,
-  removed: FieldSet | undefined,
-  kept: FieldSet | undefined,
+  removed: FieldPathSet | undefined,
+  kept: FieldPathSet | undefined,
 ): unknown {
   if (removed === undefined) return value
   if (kept === undefined || kept.isEmpty) {
@@ -77,4 +82,4 @@ function removeFromChild(
 }
 
 const toPathElement = (schema: OpenApiSchema | undefined, item: unknown): string =>
-  isObject(item) ? toKeyedItemPathElement(schema, item) : toSetItemPathElement(item)
+  isObject(item) ? toManagedFieldsListItemKey(schema, item) : toManagedFieldsValueKey(item)

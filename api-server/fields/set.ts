@@ -5,9 +5,9 @@ import { type JsonObject, isObject, setOwnProperty } from "../object.ts"
  * `k:{"port":80}` is a list item with that key, and `v:"text"` is a list item with that value. The set can contain both a path
  * and paths below it.
  */
-export class FieldSet {
+export class FieldPathSet {
   isMember = false
-  readonly children = new Map<string, FieldSet>()
+  readonly children = new Map<string, FieldPathSet>()
 
   get isEmpty(): boolean {
     return !this.isMember && this.children.size === 0
@@ -19,30 +19,30 @@ export class FieldSet {
       this.isMember = true
       return
     }
-    const next = this.children.get(step) ?? new FieldSet()
+    const next = this.children.get(step) ?? new FieldPathSet()
     this.children.set(step, next)
     next.insert(rest)
   }
 
-  union(other: FieldSet): FieldSet {
-    const result = new FieldSet()
+  union(other: FieldPathSet): FieldPathSet {
+    const result = new FieldPathSet()
     result.#add(this)
     result.#add(other)
     return result
   }
 
-  #add(other: FieldSet): void {
+  #add(other: FieldPathSet): void {
     this.isMember ||= other.isMember
     for (const [step, child] of other.children) {
-      const own = this.children.get(step) ?? new FieldSet()
+      const own = this.children.get(step) ?? new FieldPathSet()
       this.children.set(step, own)
       own.#add(child)
     }
   }
 
   /** Returns the members of this set that are not in `other`. */
-  difference(other: FieldSet | undefined): FieldSet {
-    const result = new FieldSet()
+  difference(other: FieldPathSet | undefined): FieldPathSet {
+    const result = new FieldPathSet()
     result.isMember = this.isMember && other?.isMember !== true
     for (const [step, child] of this.children) {
       const rest = child.difference(other?.children.get(step))
@@ -51,8 +51,8 @@ export class FieldSet {
     return result
   }
 
-  intersection(other: FieldSet | undefined): FieldSet {
-    const result = new FieldSet()
+  intersection(other: FieldPathSet | undefined): FieldPathSet {
+    const result = new FieldPathSet()
     if (other === undefined) return result
     result.isMember = this.isMember && other.isMember
     for (const [step, child] of this.children) {
@@ -63,9 +63,9 @@ export class FieldSet {
   }
 
   /** Returns a copy without the subtree at `path`. */
-  without(path: readonly string[]): FieldSet {
+  without(path: readonly string[]): FieldPathSet {
     const [step, ...rest] = path
-    const result = new FieldSet()
+    const result = new FieldPathSet()
     if (step === undefined) return result
     result.#add(this)
     const left = this.children.get(step)?.without(rest)
@@ -87,13 +87,13 @@ export class FieldSet {
     return result
   }
 
-  static fromJson(json: unknown, depth = 0): FieldSet {
-    const result = new FieldSet()
+  static fromJson(json: unknown, depth = 0): FieldPathSet {
+    const result = new FieldPathSet()
     if (!isObject(json) || depth > 64) return result
     const steps = Object.entries(json)
     if (depth > 0 && (steps.length === 0 || Object.hasOwn(json, "."))) result.isMember = true
     for (const [step, below] of steps) {
-      if (step !== ".") result.children.set(step, FieldSet.fromJson(below, depth + 1))
+      if (step !== ".") result.children.set(step, FieldPathSet.fromJson(below, depth + 1))
     }
     return result
   }

@@ -3,12 +3,12 @@ import type { OpenApiSchema } from "../definition.ts"
 import type { JsonObject } from "../object.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import * as columns from "./columns.ts"
-import { coreEventKindRules, eventsK8sIoKindRules } from "./events.ts"
-import type { TableColumn, ServedKind, KindRules } from "./kind.ts"
+import { coreEventApiBehavior, eventsV1EventApiBehavior } from "./events.ts"
+import type { TableColumn, ServedResourceKind, KindApiBehavior } from "./kind.ts"
 import * as rules from "./rules.ts"
 import * as workloads from "./workload-columns.ts"
 import * as schemas from "./schemas.ts"
-import { createServiceKindRules } from "./service.ts"
+import { createServiceApiBehavior } from "./service.ts"
 
 const allVerbs = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 
@@ -20,13 +20,13 @@ interface Details {
   readonly schema?: OpenApiSchema
   readonly empty?: JsonObject
   readonly columns?: readonly TableColumn[]
-  readonly rules?: KindRules
+  readonly rules?: KindApiBehavior
   readonly storageKey?: string
 }
 
 const splitWords = (text: string | undefined): string[] => text?.split(" ") ?? []
 
-type Row = (kind: string, resource: string, details?: Details) => ServedKind
+type Row = (kind: string, resource: string, details?: Details) => ServedResourceKind
 
 function defineGroup(group: string, version: string, isNamespaced: boolean): Row {
   return (kind, resource, details = {}) =>
@@ -52,20 +52,20 @@ function defineGroup(group: string, version: string, isNamespaced: boolean): Row
 }
 
 const emptyHalves = { spec: {}, status: {} }
-const status: Details = { subresources: "status", rules: rules.workloadKindRules, empty: emptyHalves }
+const status: Details = { subresources: "status", rules: rules.workloadApiBehavior, empty: emptyHalves }
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
 /** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
-export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[] {
+export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ServedResourceKind[] {
   return [
     ...createCoreKinds(allocator),
     defineGroup("apiregistration.k8s.io", "v1", false)("APIService", "apiservices", { ...status, ...extensions }),
     ...createWorkloadKinds(),
     defineGroup("events.k8s.io", "v1", true)("Event", "events", {
       short: "ev",
-      schema: schemas.eventsK8sIoEventSchema,
-      rules: eventsK8sIoKindRules,
+      schema: schemas.eventsV1EventSchema,
+      rules: eventsV1EventApiBehavior,
       columns: columns.eventColumns,
       storageKey: "/events",
     }),
@@ -76,7 +76,7 @@ export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): Se
   ]
 }
 
-function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[] {
+function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedResourceKind[] {
   const row = defineGroup("", "v1", true)
   const cluster = defineGroup("", "v1", false)
   return [
@@ -85,7 +85,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
     row("ConfigMap", "configmaps", {
       short: "cm",
       schema: schemas.configMapSchema,
-      rules: rules.configMapKindRules,
+      rules: rules.configMapApiBehavior,
       columns: columns.configMapColumns,
     }),
     {
@@ -99,7 +99,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
     row("Event", "events", {
       short: "ev",
       schema: schemas.coreEventSchema,
-      rules: coreEventKindRules,
+      rules: coreEventApiBehavior,
       columns: columns.eventColumns,
     }),
     row("LimitRange", "limitranges", { short: "limits" }),
@@ -108,7 +108,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
       subresources: "finalize status",
       verbs: allVerbs.filter((verb) => verb !== "deletecollection"),
       schema: schemas.namespaceSchema,
-      rules: rules.namespaceKindRules,
+      rules: rules.namespaceApiBehavior,
       columns: columns.namespaceColumns,
       empty: emptyHalves,
     }),
@@ -116,7 +116,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
       short: "no",
       subresources: "proxy status",
       schema: schemas.nodeSchema,
-      rules: rules.nodeKindRules,
+      rules: rules.nodeApiBehavior,
       columns: columns.nodeColumns,
       empty: { spec: {}, status: rules.emptyNodeStatus },
     }),
@@ -126,7 +126,7 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
       short: "po",
       categories: "all",
       subresources: "attach binding ephemeralcontainers eviction exec log portforward proxy resize status",
-      rules: rules.podKindRules,
+      rules: rules.podApiBehavior,
       columns: columns.podColumns,
       empty: emptyHalves,
     }),
@@ -141,14 +141,14 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
     row("ResourceQuota", "resourcequotas", { ...status, short: "quota" }),
     row("Secret", "secrets", {
       schema: schemas.secretSchema,
-      rules: rules.secretKindRules,
+      rules: rules.secretApiBehavior,
       columns: columns.secretColumns,
     }),
     row("ServiceAccount", "serviceaccounts", {
       short: "sa",
       subresources: "token",
       schema: schemas.serviceAccountSchema,
-      rules: rules.serviceAccountKindRules,
+      rules: rules.serviceAccountApiBehavior,
       columns: columns.serviceAccountColumns,
     }),
     row("Service", "services", {
@@ -156,14 +156,14 @@ function createCoreKinds(allocator: ClusterIpAndNodePortAllocator): ServedKind[]
       categories: "all",
       subresources: "proxy status",
       schema: schemas.serviceSchema,
-      rules: createServiceKindRules(allocator),
+      rules: createServiceApiBehavior(allocator),
       columns: columns.serviceColumns,
       empty: { spec: {}, status: { loadBalancer: {} } },
     }),
   ]
 }
 
-function createWorkloadKinds(): ServedKind[] {
+function createWorkloadKinds(): ServedResourceKind[] {
   const apps = defineGroup("apps", "v1", true)
   const all: Details = { ...status, categories: "all" }
   const scaled: Details = { ...all, subresources: "scale status" }
@@ -182,7 +182,7 @@ function createWorkloadKinds(): ServedKind[] {
   ]
 }
 
-function createReviewKinds(): ServedKind[] {
+function createReviewKinds(): ServedResourceKind[] {
   const authentication = defineGroup("authentication.k8s.io", "v1", false)
   const authorization = defineGroup("authorization.k8s.io", "v1", false)
   return [
@@ -195,7 +195,7 @@ function createReviewKinds(): ServedKind[] {
   ]
 }
 
-function createNetworkKinds(): ServedKind[] {
+function createNetworkKinds(): ServedResourceKind[] {
   const row = defineGroup("networking.k8s.io", "v1", true)
   const cluster = defineGroup("networking.k8s.io", "v1", false)
   return [
@@ -206,19 +206,19 @@ function createNetworkKinds(): ServedKind[] {
     cluster("ServiceCIDR", "servicecidrs", status),
     defineGroup("coordination.k8s.io", "v1", true)("Lease", "leases", {
       schema: schemas.leaseSchema,
-      rules: rules.leaseKindRules,
+      rules: rules.leaseApiBehavior,
       columns: columns.leaseColumns,
       empty: { spec: {} },
     }),
     defineGroup("discovery.k8s.io", "v1", true)("EndpointSlice", "endpointslices", {
       schema: schemas.endpointSliceSchema,
-      rules: rules.endpointSliceKindRules,
+      rules: rules.endpointSliceApiBehavior,
       columns: columns.endpointSliceColumns,
     }),
   ]
 }
 
-function createPolicyKinds(): ServedKind[] {
+function createPolicyKinds(): ServedResourceKind[] {
   const rbac = defineGroup("rbac.authorization.k8s.io", "v1", true)
   const rbacCluster = defineGroup("rbac.authorization.k8s.io", "v1", false)
   const named: Details = { rules: { names: "path" } }
@@ -239,7 +239,7 @@ function createPolicyKinds(): ServedKind[] {
       ...status,
       ...extensions,
       short: "crd crds",
-      rules: rules.crdKindRules,
+      rules: rules.crdApiBehavior,
       columns: columns.crdTableColumns,
     }),
     defineGroup("certificates.k8s.io", "v1", false)("CertificateSigningRequest", "certificatesigningrequests", {
@@ -250,7 +250,7 @@ function createPolicyKinds(): ServedKind[] {
   ]
 }
 
-function createStorageAndSchedulingKinds(): ServedKind[] {
+function createStorageAndSchedulingKinds(): ServedResourceKind[] {
   const storage = defineGroup("storage.k8s.io", "v1", false)
   const flow = defineGroup("flowcontrol.apiserver.k8s.io", "v1", false)
   const resource = defineGroup("resource.k8s.io", "v1", true)

@@ -13,9 +13,9 @@ export const defineColumn = (name: string, cell: TableCellRenderer, type = "stri
   description: `${name} of the object.`,
   cell,
 })
-export const defineWideColumn = (name: string, cell: TableCellRenderer, type = "string"): TableColumn =>
+export const defineWideOutputColumn = (name: string, cell: TableCellRenderer, type = "string"): TableColumn =>
   defineColumn(name, cell, type, 1)
-export const formatOrNone = (text: string): string => (text === "" ? "<none>" : text)
+export const formatEmptyAsNone = (text: string): string => (text === "" ? "<none>" : text)
 /** Returns a function that fills a table cell with the string at `path` in an object. */
 export const createStringCellRenderer =
   (...path: readonly (string | number)[]): TableCellRenderer =>
@@ -39,7 +39,7 @@ export function formatLabels(labels: unknown): string {
   const parts = Object.keys(labels)
     .sort()
     .map((key) => `${key}=${formatJsonValue(labels[key])}`)
-  return formatOrNone(parts.join(","))
+  return formatEmptyAsNone(parts.join(","))
 }
 
 function renderExternalAddresses(object: KubeObject): string {
@@ -56,7 +56,7 @@ function renderExternalAddresses(object: KubeObject): string {
       return all.length === 0 ? "<pending>" : all.join(",")
     }
     default:
-      return formatOrNone(external.join(","))
+      return formatEmptyAsNone(external.join(","))
   }
 }
 
@@ -66,17 +66,17 @@ function renderServicePorts(object: KubeObject): string {
     const outside = typeof node === "number" && node > 0 ? `:${node}` : ""
     return `${formatJsonValue(getAtPath(port, "port"))}${outside}/${getStringAt(port, "protocol")}`
   })
-  return formatOrNone(ports.join(","))
+  return formatEmptyAsNone(ports.join(","))
 }
 
 export const serviceColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Type", createStringCellRenderer("spec", "type")),
-  defineColumn("Cluster-IP", (object) => formatOrNone(getStringAt(object, "spec", "clusterIP"))),
+  defineColumn("Cluster-IP", (object) => formatEmptyAsNone(getStringAt(object, "spec", "clusterIP"))),
   defineColumn("External-IP", renderExternalAddresses),
   defineColumn("Port(s)", renderServicePorts),
   ageColumn,
-  defineWideColumn("Selector", (object) => formatLabels(getAtPath(object, "spec", "selector"))),
+  defineWideOutputColumn("Selector", (object) => formatLabels(getAtPath(object, "spec", "selector"))),
 ]
 
 function renderNodeStatus(object: KubeObject): string {
@@ -93,14 +93,14 @@ function renderNodeRoles(object: KubeObject): string {
     if (key.startsWith(prefix) && key.length > prefix.length) return [key.slice(prefix.length)]
     return key === "kubernetes.io/role" && value !== "" ? [value] : []
   })
-  return formatOrNone([...new Set(roles)].sort().join(","))
+  return formatEmptyAsNone([...new Set(roles)].sort().join(","))
 }
 
 const renderNodeAddress =
   (type: string): TableCellRenderer =>
   (object) => {
     const entry = getArrayAt(object, "status", "addresses").find((address) => getStringAt(address, "type") === type)
-    return formatOrNone(getStringAt(entry, "address"))
+    return formatEmptyAsNone(getStringAt(entry, "address"))
   }
 const renderNodeInfo =
   (name: string): TableCellRenderer =>
@@ -113,11 +113,11 @@ export const nodeColumns: readonly TableColumn[] = [
   defineColumn("Roles", renderNodeRoles),
   ageColumn,
   defineColumn("Version", createStringCellRenderer("status", "nodeInfo", "kubeletVersion")),
-  defineWideColumn("Internal-IP", renderNodeAddress("InternalIP")),
-  defineWideColumn("External-IP", renderNodeAddress("ExternalIP")),
-  defineWideColumn("OS-Image", renderNodeInfo("osImage")),
-  defineWideColumn("Kernel-Version", renderNodeInfo("kernelVersion")),
-  defineWideColumn("Container-Runtime", renderNodeInfo("containerRuntimeVersion")),
+  defineWideOutputColumn("Internal-IP", renderNodeAddress("InternalIP")),
+  defineWideOutputColumn("External-IP", renderNodeAddress("ExternalIP")),
+  defineWideOutputColumn("OS-Image", renderNodeInfo("osImage")),
+  defineWideOutputColumn("Kernel-Version", renderNodeInfo("kernelVersion")),
+  defineWideOutputColumn("Container-Runtime", renderNodeInfo("containerRuntimeVersion")),
 ]
 
 function abbreviateList(items: readonly string[]): string {
@@ -175,10 +175,12 @@ export const podColumns: readonly TableColumn[] = [
     return String(containers.reduce<number>((sum, state) => sum + Number(getAtPath(state, "restartCount") ?? 0), 0))
   }),
   ageColumn,
-  defineWideColumn("IP", (object) => formatOrNone(getStringAt(object, "status", "podIP"))),
-  defineWideColumn("Node", (object) => formatOrNone(getStringAt(object, "spec", "nodeName"))),
-  defineWideColumn("Nominated Node", (object) => formatOrNone(getStringAt(object, "status", "nominatedNodeName"))),
-  defineWideColumn("Readiness Gates", () => "<none>"),
+  defineWideOutputColumn("IP", (object) => formatEmptyAsNone(getStringAt(object, "status", "podIP"))),
+  defineWideOutputColumn("Node", (object) => formatEmptyAsNone(getStringAt(object, "spec", "nodeName"))),
+  defineWideOutputColumn("Nominated Node", (object) =>
+    formatEmptyAsNone(getStringAt(object, "status", "nominatedNodeName")),
+  ),
+  defineWideOutputColumn("Readiness Gates", () => "<none>"),
 ]
 
 export const namespaceColumns: readonly TableColumn[] = [
@@ -231,18 +233,18 @@ export const eventColumns: readonly TableColumn[] = [
     const name = getStringAt(object, "involvedObject", "name")
     return name === "" ? kind : `${kind}/${name}`
   }),
-  defineWideColumn("Subobject", createStringCellRenderer("involvedObject", "fieldPath")),
-  defineWideColumn("Source", (object) => {
+  defineWideOutputColumn("Subobject", createStringCellRenderer("involvedObject", "fieldPath")),
+  defineWideOutputColumn("Source", (object) => {
     const component = getStringAt(object, "source", "component") || getStringAt(object, "reportingComponent")
     const host = getStringAt(object, "source", "host")
     return host === "" ? component : `${component}, ${host}`
   }),
   defineColumn("Message", (object) => getStringAt(object, "message").trim()),
-  defineWideColumn("First Seen", (object, nowMs) =>
+  defineWideOutputColumn("First Seen", (object, nowMs) =>
     formatAge(getStringAt(object, "firstTimestamp") || getStringAt(object, "eventTime"), nowMs),
   ),
-  defineWideColumn("Count", (object) =>
+  defineWideOutputColumn("Count", (object) =>
     formatJsonValue(getAtPath(object, "series", "count") ?? getAtPath(object, "count") ?? 1),
   ),
-  { ...defineWideColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
+  { ...defineWideOutputColumn("Name", (object) => object.metadata.name ?? ""), format: "name" },
 ]

@@ -2,8 +2,8 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServedCrdVersion, ServedCrd, OpenApiSchema } from "../definition.ts"
 import type { KubeObject } from "../object.ts"
 import { metadataSchema } from "../schema/shape.ts"
-import type { ServedKind, KindRules } from "./kind.ts"
-import { preserveSpecOrStatus } from "./rules.ts"
+import type { ServedResourceKind, KindApiBehavior } from "./kind.ts"
+import { keepStatusAndSpecWritesSeparate } from "./rules.ts"
 
 /** Converts an object to another version of its resource. The caller sets `apiVersion`. */
 export type ApiVersionConverter = (object: KubeObject, toVersion: string) => KubeObject
@@ -11,8 +11,11 @@ export type ApiVersionConverter = (object: KubeObject, toVersion: string) => Kub
 const verbs = ["delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"]
 const text: OpenApiSchema = { type: "string" }
 
-/** Returns one `ServedKind` for each served version of a CRD. Objects are stored in the storage version. */
-export function createKindsFromCrd(definition: ServedCrd, convert: ApiVersionConverter | undefined): ServedKind[] {
+/** Returns one `ServedResourceKind` for each served version of a CRD. Objects are stored in the storage version. */
+export function createKindsFromCrd(
+  definition: ServedCrd,
+  convert: ApiVersionConverter | undefined,
+): ServedResourceKind[] {
   const { versions } = definition.spec
   const storage = versions.find((version) => version.storage)?.name ?? versions[0]?.name ?? ""
   return versions
@@ -25,7 +28,7 @@ function createCustomKind(
   version: ServedCrdVersion,
   storage: string,
   convert: ApiVersionConverter | undefined,
-): ServedKind {
+): ServedResourceKind {
   const { group, names, scope } = definition.spec
   const apiVersion = `${group}/${version.name}`
   const hasStatus = version.subresources?.status !== undefined
@@ -55,7 +58,7 @@ function createCustomKind(
       { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" },
     ],
     deprecationWarning: version.deprecated === true ? warning : undefined,
-    rules: omitUndefined<KindRules>({
+    rules: omitUndefined<KindApiBehavior>({
       hasGeneration: true,
       needsResourceVersion: true,
       hasStatusSubresource: hasStatus,
@@ -69,7 +72,7 @@ function createCustomKind(
 /** Restores the fields that the request may not change. A write to the status subresource may change only `status`. */
 function preserveUnwritableFields(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
   if (subresource !== "status" || old === undefined) {
-    preserveSpecOrStatus(object, old, subresource)
+    keepStatusAndSpecWritesSeparate(object, old, subresource)
     return
   }
   const { managedFields, resourceVersion } = object.metadata

@@ -1,5 +1,5 @@
 import { type StatusCause, formatJsonValue, isObject, type KubeObject } from "../object.ts"
-import { invalidValueCause, unsupportedValueCause, requiredFieldCause } from "../status.ts"
+import { invalidValueFieldError, unsupportedValueFieldError, requiredFieldError } from "../status.ts"
 
 /** Returns the validation errors of a CustomResourceDefinition. */
 export function validateCrd(object: KubeObject): StatusCause[] {
@@ -7,25 +7,25 @@ export function validateCrd(object: KubeObject): StatusCause[] {
   const { spec } = object
   const names = spec?.["names"]
   const versions = spec?.["versions"]
-  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(requiredFieldCause("spec.group"))
+  if (typeof spec?.["group"] !== "string" || spec["group"] === "") out.push(requiredFieldError("spec.group"))
   if (spec?.["scope"] !== "Namespaced" && spec?.["scope"] !== "Cluster") {
-    out.push(unsupportedValueCause("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
+    out.push(unsupportedValueFieldError("spec.scope", spec?.["scope"] ?? "", ["Cluster", "Namespaced"]))
   }
   for (const field of ["plural", "kind"]) {
     if (!isObject(names) || typeof names[field] !== "string" || names[field] === "")
-      out.push(requiredFieldCause(`spec.names.${field}`))
+      out.push(requiredFieldError(`spec.names.${field}`))
   }
-  if (!Array.isArray(versions) || versions.length === 0) out.push(requiredFieldCause("spec.versions"))
+  if (!Array.isArray(versions) || versions.length === 0) out.push(requiredFieldError("spec.versions"))
   else if (!versions.every((version) => isObject(version) && typeof version["name"] === "string")) {
-    out.push(requiredFieldCause("spec.versions[0].name"))
+    out.push(requiredFieldError("spec.versions[0].name"))
   } else if (versions.filter((version) => isObject(version) && version["storage"] === true).length !== 1) {
-    out.push(invalidValueCause("spec.versions", "", "must have exactly one version marked as storage version"))
+    out.push(invalidValueFieldError("spec.versions", "", "must have exactly one version marked as storage version"))
   }
   if (out.length === 0 && isObject(names)) {
     const name = `${formatJsonValue(names["plural"])}.${formatJsonValue(spec?.["group"])}`
     if (object.metadata.name !== name) {
       out.push(
-        invalidValueCause("metadata.name", object.metadata.name ?? "", 'must be spec.names.plural+"."+spec.group'),
+        invalidValueFieldError("metadata.name", object.metadata.name ?? "", 'must be spec.names.plural+"."+spec.group'),
       )
     }
   }

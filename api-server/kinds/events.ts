@@ -1,6 +1,6 @@
 import { type StatusCause, type KubeObject, getStringAt } from "../object.ts"
-import { invalidValueCause } from "../status.ts"
-import type { KindRules } from "./kind.ts"
+import { invalidValueFieldError } from "../status.ts"
+import type { KindApiBehavior } from "./kind.ts"
 
 // Events are stored as core v1. `events.k8s.io/v1` serves the same objects with other field names.
 
@@ -30,12 +30,12 @@ function validate(event: KubeObject): StatusCause[] {
   const involvedNamespace = getStringAt(event, "involvedObject", "namespace")
   const own = event.metadata.namespace ?? ""
   if (involvedNamespace === own || (involvedNamespace === "" && own === "default")) return []
-  return [invalidValueCause("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
+  return [invalidValueFieldError("involvedObject.namespace", involvedNamespace, "does not match event.namespace")]
 }
 
 const selectReferenceField = (field: string) => (event: KubeObject) => getStringAt(event, "involvedObject", field)
 
-export const coreEventKindRules: KindRules = {
+export const coreEventApiBehavior: KindApiBehavior = {
   prepare: (event) => {
     event["involvedObject"] ??= {}
     event["source"] ??= {}
@@ -59,10 +59,10 @@ export const coreEventKindRules: KindRules = {
   },
 }
 
-export const eventsK8sIoKindRules: KindRules = {
-  ...coreEventKindRules,
+export const eventsV1EventApiBehavior: KindApiBehavior = {
+  ...coreEventApiBehavior,
   selectable: {
-    ...coreEventKindRules.selectable,
+    ...coreEventApiBehavior.selectable,
     ...Object.fromEntries(
       ["kind", "namespace", "name", "uid"].map((field) => [`regarding.${field}`, selectReferenceField(field)]),
     ),

@@ -5,7 +5,7 @@ import type { StatusCause, JsonObject, KubeObject } from "../object.ts"
  * A resource kind in one API version, as the embedded API server serves it. All versions of a kind have the same `storageKey`, so
  * they show the same objects.
  */
-export interface ServedKind {
+export interface ServedResourceKind {
   readonly group: string
   readonly version: string
   readonly kind: string
@@ -28,14 +28,14 @@ export interface ServedKind {
   /** The `additionalPrinterColumns` of a custom resource. They replace `columns`. */
   readonly printerColumns?: readonly AdditionalPrinterColumn[]
   readonly deprecationWarning?: string
-  readonly rules: KindRules
+  readonly rules: KindApiBehavior
 }
 
 /**
  * The defaults, validation and other behavior of one resource kind, like a REST strategy in kube-apiserver. The behavior that all
  * kinds share is in `resources.ts`.
  */
-export interface KindRules {
+export interface KindApiBehavior {
   /** Fills in the kind's default values. It modifies the object, and runs before `managedFields` is updated. */
   readonly applyDefaults?: (object: KubeObject) => void
   /** Sets server-controlled fields in place, before validation. `old` is set for updates. */
@@ -74,6 +74,6 @@ export interface TableColumn {
   readonly cell: (object: KubeObject, nowMs: number) => unknown
 }
 
-export function getApiVersion(kind: Pick<ServedKind, "group" | "version">): string {
+export function getApiVersion(kind: Pick<ServedResourceKind, "group" | "version">): string {
   return kind.group === "" ? kind.version : `${kind.group}/${kind.version}`
 }

@@ -9,14 +9,23 @@ import {
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { invalidValueCause, unsupportedValueCause, requiredFieldCause, forbiddenFieldCause } from "../status.ts"
+import {
+  invalidValueFieldError,
+  unsupportedValueFieldError,
+  requiredFieldError,
+  forbiddenFieldError,
+} from "../status.ts"
 import { validateCrd } from "./definition-validation.ts"
-import type { KindRules } from "./kind.ts"
+import type { KindApiBehavior } from "./kind.ts"
 
 // Rules of the simpler built-in kinds. Services and Events have their own files.
 
 /** Keeps the old status on writes to the main resource, and the old spec on writes to the status subresource. */
-export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undefined, subresource: string): void {
+export function keepStatusAndSpecWritesSeparate(
+  object: KubeObject,
+  old: KubeObject | undefined,
+  subresource: string,
+): void {
   const half = subresource === "status" ? "spec" : "status"
   if (old === undefined) {
     if (half === "status") delete object.status
@@ -27,7 +36,7 @@ export function preserveSpecOrStatus(object: KubeObject, old: KubeObject | undef
   else object[half] = cloneJson(before)
 }
 
-export const namespaceKindRules: KindRules = {
+export const namespaceApiBehavior: KindApiBehavior = {
   names: "label",
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
@@ -36,7 +45,7 @@ export const namespaceKindRules: KindRules = {
     if (namespace.metadata.name !== undefined) labels["kubernetes.io/metadata.name"] = namespace.metadata.name
   },
   prepare: (namespace, old, subresource) => {
-    preserveSpecOrStatus(namespace, old, subresource)
+    keepStatusAndSpecWritesSeparate(namespace, old, subresource)
     if (old === undefined) {
       namespace.spec = { ...namespace.spec, finalizers: ["kubernetes"] }
       namespace.status = { phase: "Active" }
@@ -64,11 +73,11 @@ const emptyNodeInfo = Object.fromEntries(
 )
 export const emptyNodeStatus = { daemonEndpoints: { kubeletEndpoint: { Port: 0 } }, nodeInfo: emptyNodeInfo }
 
-export const nodeKindRules: KindRules = {
+export const nodeApiBehavior: KindApiBehavior = {
   hasStatusSubresource: true,
   prepare: (node, old, subresource) => {
     node.spec ??= {}
-    if (old !== undefined) preserveSpecOrStatus(node, old, subresource)
+    if (old !== undefined) keepStatusAndSpecWritesSeparate(node, old, subresource)
     node.status = { ...cloneJson(emptyNodeStatus), ...node.status }
     if (old !== undefined) return
     // kube-apiserver's admission adds this taint to new nodes.
@@ -90,15 +99,15 @@ function isReady(node: KubeObject): boolean {
   )
 }
 
-export const podKindRules: KindRules = {
+export const podApiBehavior: KindApiBehavior = {
   hasStatusSubresource: true,
   shouldReturnDeletedObject: true,
   prepare: (pod, old, subresource) => {
-    preserveSpecOrStatus(pod, old, subresource)
+    keepStatusAndSpecWritesSeparate(pod, old, subresource)
     if (old === undefined) pod.status = { phase: "Pending", qosClass: "BestEffort" }
   },
   validate: (pod) =>
-    getArrayAt(pod, "spec", "containers").length === 0 ? [requiredFieldCause("spec.containers")] : [],
+    getArrayAt(pod, "spec", "containers").length === 0 ? [requiredFieldError("spec.containers")] : [],
   selectable: {
     "spec.nodeName": (pod) => getStringAt(pod, "spec", "nodeName"),
     "spec.restartPolicy": (pod) => getStringAt(pod, "spec", "restartPolicy"),
@@ -122,23 +131,23 @@ function checkKeys(object: KubeObject, old: KubeObject | undefined): StatusCause
       if (!/^[-._a-zA-Z0-9]+$/.test(key)) {
         const text =
           "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')"
-        out.push(invalidValueCause(`${field}[${key}]`, key, text))
+        out.push(invalidValueFieldError(`${field}[${key}]`, key, text))
       }
     }
   }
   if (old?.["immutable"] === true) {
     for (const field of ["data", "binaryData", "immutable"]) {
       if (!isJsonEqual(object[field], old[field])) {
-        out.push(forbiddenFieldCause(field, "field is immutable when `immutable` is set"))
+        out.push(forbiddenFieldError(field, "field is immutable when `immutable` is set"))
       }
     }
   }
   return out
 }
 
-export const configMapKindRules: KindRules = { validate: checkKeys }
+export const configMapApiBehavior: KindApiBehavior = { validate: checkKeys }
 
-export const secretKindRules: KindRules = {
+export const secretApiBehavior: KindApiBehavior = {
   applyDefaults: (secret) => {
     secret["type"] ??= "Opaque"
     const plain = secret["stringData"]
@@ -151,7 +160,7 @@ export const secretKindRules: KindRules = {
   validate: (secret, old) => {
     const out = checkKeys(secret, old)
     if (old !== undefined && old["type"] !== secret["type"]) {
-      out.push(invalidValueCause("type", secret["type"], "field is immutable"))
+      out.push(invalidValueFieldError("type", secret["type"], "field is immutable"))
     }
     for (const [key, value] of Object.entries(isObject(secret["data"]) ? secret["data"] : {})) {
       // The error omits the value, which may be a secret.
@@ -163,9 +172,9 @@ export const secretKindRules: KindRules = {
   selectable: { type: (secret) => getStringAt(secret, "type") },
 }
 
-export const serviceAccountKindRules: KindRules = { shouldReturnDeletedObject: true }
+export const serviceAccountApiBehavior: KindApiBehavior = { shouldReturnDeletedObject: true }
 
-export const endpointSliceKindRules: KindRules = {
+export const endpointSliceApiBehavior: KindApiBehavior = {
   hasGeneration: true,
   applyDefaults: (slice) => {
     for (const port of getArrayAt(slice, "ports")) {
@@ -178,21 +187,21 @@ export const endpointSliceKindRules: KindRules = {
     const out: StatusCause[] = []
     const type = getStringAt(slice, "addressType")
     const allowed = ["FQDN", "IPv4", "IPv6"]
-    if (type === "") out.push(requiredFieldCause("addressType"))
-    else if (!allowed.includes(type)) out.push(unsupportedValueCause("addressType", type, allowed))
+    if (type === "") out.push(requiredFieldError("addressType"))
+    else if (!allowed.includes(type)) out.push(unsupportedValueFieldError("addressType", type, allowed))
     if (old !== undefined && type !== getStringAt(old, "addressType")) {
-      out.push(invalidValueCause("addressType", type, "field is immutable"))
+      out.push(invalidValueFieldError("addressType", type, "field is immutable"))
     }
     for (const [i, endpoint] of getArrayAt(slice, "endpoints").entries()) {
       if (getArrayAt(endpoint, "addresses").length === 0) {
-        out.push(requiredFieldCause(`endpoints[${i}].addresses`, "must contain at least 1 address"))
+        out.push(requiredFieldError(`endpoints[${i}].addresses`, "must contain at least 1 address"))
       }
     }
     return out
   },
 }
 
-export const leaseKindRules: KindRules = {
+export const leaseApiBehavior: KindApiBehavior = {
   canCreateOnUpdate: true,
   needsResourceVersion: true,
   validate: (lease) => {
@@ -200,16 +209,16 @@ export const leaseKindRules: KindRules = {
     const seconds = getAtPath(lease, "spec", "leaseDurationSeconds")
     const transitions = getAtPath(lease, "spec", "leaseTransitions")
     if (seconds !== undefined && Number(seconds) <= 0) {
-      out.push(invalidValueCause("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
+      out.push(invalidValueFieldError("spec.leaseDurationSeconds", seconds, "must be greater than 0"))
     }
     if (transitions !== undefined && Number(transitions) < 0) {
-      out.push(invalidValueCause("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
+      out.push(invalidValueFieldError("spec.leaseTransitions", transitions, "must be greater than or equal to 0"))
     }
     return out
   },
 }
 
-export const crdKindRules: KindRules = {
+export const crdApiBehavior: KindApiBehavior = {
   hasGeneration: true,
   hasStatusSubresource: true,
   applyDefaults: (definition) => {
@@ -219,7 +228,7 @@ export const crdKindRules: KindRules = {
     if (isObject(service)) service["port"] ??= 443
   },
   prepare: (definition, old, subresource) => {
-    preserveSpecOrStatus(definition, old, subresource)
+    keepStatusAndSpecWritesSeparate(definition, old, subresource)
     if (subresource === "status") return
     const spec = definition.spec ?? {}
     const condition = (type: string, reason: string, message: string) => ({
@@ -246,8 +255,8 @@ export const crdKindRules: KindRules = {
  * The behavior of workload kinds, such as Deployment. They have `metadata.generation` and a status subresource. The embedded API
  * server only stores these objects, and creates no Pods for them.
  */
-export const workloadKindRules: KindRules = {
+export const workloadApiBehavior: KindApiBehavior = {
   hasGeneration: true,
   hasStatusSubresource: true,
-  prepare: preserveSpecOrStatus,
+  prepare: keepStatusAndSpecWritesSeparate,
 }

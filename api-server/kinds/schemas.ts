@@ -164,7 +164,7 @@ export const coreEventSchema = kind({
   reportingInstance: text,
 })
 
-export const eventsK8sIoEventSchema = kind({
+export const eventsV1EventSchema = kind({
   regarding: reference,
   reason: text,
   note: text,

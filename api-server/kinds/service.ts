@@ -10,10 +10,10 @@ import {
   getArrayAt,
   getStringAt,
 } from "../object.ts"
-import { ApiError, duplicateValueCause, invalidValueCause } from "../status.ts"
+import { ApiError, duplicateValueFieldError, invalidValueFieldError } from "../status.ts"
 import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
-import type { KindRules } from "./kind.ts"
-import { validateService, isExternallyAccessible, isHeadless } from "./service-validation.ts"
+import type { KindApiBehavior } from "./kind.ts"
+import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
 
 // Defaults, type-dependent fields and allocation for Services, as in kube-apiserver.
 
@@ -33,7 +33,7 @@ const hasSelector = (service: KubeObject): boolean => {
 }
 
 /** Returns the defaults, validation and allocation for Services. Cluster IPs and node ports come from `allocator`. */
-export function createServiceKindRules(allocator: ClusterIpAndNodePortAllocator): KindRules {
+export function createServiceApiBehavior(allocator: ClusterIpAndNodePortAllocator): KindApiBehavior {
   return {
     applyDefaults,
     prepare,
@@ -69,7 +69,7 @@ function applyDefaults(service: KubeObject): void {
     port["protocol"] ??= "TCP"
     port["targetPort"] ??= port["port"]
   }
-  if (isExternallyAccessible(service)) spec["externalTrafficPolicy"] ??= "Cluster"
+  if (isServiceExternallyAccessible(service)) spec["externalTrafficPolicy"] ??= "Cluster"
   if (hasClusterIp(service)) spec["internalTrafficPolicy"] ??= "Cluster"
   if (getType(service) === "LoadBalancer") {
     spec["allocateLoadBalancerNodePorts"] ??= true
@@ -157,7 +157,7 @@ function dropForType(service: KubeObject, old: KubeObject): void {
     }
   }
   if (needsHealthPort(old) && !needsHealthPort(service)) drop("healthCheckNodePort")
-  if (isExternallyAccessible(old) && !isExternallyAccessible(service)) drop("externalTrafficPolicy")
+  if (isServiceExternallyAccessible(old) && !isServiceExternallyAccessible(service)) drop("externalTrafficPolicy")
   if (getType(old) === "LoadBalancer" && getType(service) !== "LoadBalancer") {
     drop("allocateLoadBalancerNodePorts")
     drop("loadBalancerClass")
@@ -173,7 +173,7 @@ function allocate(
   if (!hasClusterIp(service)) return []
   const causes = [...assignFamilies(allocator, service, old)]
   if (causes.length > 0) return causes
-  if (isHeadless(service)) spec["clusterIPs"] = ["None"]
+  if (isHeadlessService(service)) spec["clusterIPs"] = ["None"]
   else causes.push(...assignClusterIps(allocator, service, old))
   if (mayHaveNodePorts(service)) causes.push(...assignNodePorts(allocator, service, old))
   checkHealthPort(allocator, spec["healthCheckNodePort"])
@@ -207,19 +207,21 @@ function assignFamilies(
   }
   for (const [i, family] of wanted.entries()) {
     if (family !== primary && family !== secondary) {
-      return [invalidValueCause(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
+      return [invalidValueFieldError(`spec.ipFamilies[${i}]`, family, "not configured on this cluster")]
     }
   }
-  if (isHeadless(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
+  if (isHeadlessService(service) && !hasSelector(service)) return assignHeadlessFamilies(spec, wanted, primary)
   const policy = spec["ipFamilyPolicy"] ?? (clusterIps.length > 1 ? "RequireDualStack" : "SingleStack")
   if (policy === "RequireDualStack" && secondary === undefined) {
-    return [invalidValueCause("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")]
+    return [
+      invalidValueFieldError("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services"),
+    ]
   }
   if (policy === "SingleStack" && wanted.length > 1) {
     const before = getAtPath(old, "spec", "ipFamilyPolicy")
     if (old === undefined || before === "SingleStack") {
       const text = "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified"
-      return [invalidValueCause("spec.ipFamilyPolicy", policy, text)]
+      return [invalidValueFieldError("spec.ipFamilyPolicy", policy, text)]
     }
     wanted.length = 1
     if (clusterIps.length > 1) spec["clusterIPs"] = clusterIps.slice(0, 1)
@@ -260,7 +262,7 @@ function assignClusterIps(
     if (requested !== undefined) {
       const isOwned = previous.includes(requested)
       const fail = (reason: string) =>
-        invalidValueCause("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
+        invalidValueFieldError("spec.clusterIPs", [requested], `failed to allocate IP ${requested}: ${reason}`)
       if (!isOwned && !allocator.covers(requested)) {
         return [fail("the provided network does not match the current range")]
       }
@@ -270,7 +272,7 @@ function assignClusterIps(
     }
     const free = allocator.findFreeAddress(family === "IPv6" ? "IPv6" : "IPv4")
     if (free === undefined)
-      return [invalidValueCause(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
+      return [invalidValueFieldError(`spec.clusterIPs[${i}]`, "", "failed to allocate a serviceIP: range is full")]
     result.push(free)
   }
   spec["clusterIPs"] = result
@@ -285,7 +287,7 @@ function findFamilyMismatches(service: KubeObject, wanted: readonly string[]): r
       const requested = wanted[i]
       if (requested === undefined || requested.includes(":") === (family === "IPv6")) return []
       const text = `expected an ${family} value as indicated by \`ipFamilies[${i}]\``
-      return [invalidValueCause(`spec.clusterIPs[${i}]`, requested, text)]
+      return [invalidValueFieldError(`spec.clusterIPs[${i}]`, requested, text)]
     })
 }
 
@@ -308,9 +310,9 @@ function assignNodePorts(
     const field = `spec.ports[${i}].nodePort`
     const protocol = getStringAt(port, "protocol")
     const id = `${protocol}/${number}`
-    if (own.has(id)) return [duplicateValueCause(field, number)]
+    if (own.has(id)) return [duplicateValueFieldError(field, number)]
     if (!previous.has(id) && allocator.isPortInUse(number, protocol)) {
-      return [invalidValueCause(field, number, "provided port is already allocated")]
+      return [invalidValueFieldError(field, number, "provided port is already allocated")]
     }
     own.add(id)
   }
@@ -324,7 +326,7 @@ function assignNodePorts(
       shared !== undefined && !own.has(`${protocol}/${shared}`) && !allocator.isPortInUse(shared, protocol)
     const free = isUsable ? shared : allocator.findFreeNodePort(protocol, own)
     if (free === undefined)
-      return [invalidValueCause(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
+      return [invalidValueFieldError(`spec.ports[${i}].nodePort`, 0, "failed to allocate a nodePort: range is full")]
     port["nodePort"] = free
     own.add(`${protocol}/${free}`)
   }

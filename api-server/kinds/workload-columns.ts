@@ -6,8 +6,8 @@ import {
   defineColumn,
   formatLabels,
   nameColumn,
-  formatOrNone,
-  defineWideColumn,
+  formatEmptyAsNone,
+  defineWideOutputColumn,
   createStringCellRenderer,
 } from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
@@ -26,13 +26,13 @@ function defineTemplateColumns(...path: readonly string[]): TableColumn[] {
       getArrayAt(object, ...path, "template", "spec", "containers")
         .map((container) => getStringAt(container, field))
         .join(",")
-  return [defineWideColumn("Containers", render("name")), defineWideColumn("Images", render("image"))]
+  return [defineWideOutputColumn("Containers", render("name")), defineWideOutputColumn("Images", render("image"))]
 }
 
 const renderSelector: TableCellRenderer = (object) =>
   formatLabels(getAtPath(object, "spec", "selector", "matchLabels") ?? getAtPath(object, "spec", "selector"))
 const template = defineTemplateColumns("spec")
-const selected = defineWideColumn("Selector", renderSelector)
+const selected = defineWideOutputColumn("Selector", renderSelector)
 const renderReadyReplicas: TableCellRenderer = (object) =>
   `${Number(getAtPath(object, "status", "readyReplicas") ?? 0)}/${Number(getAtPath(object, "spec", "replicas") ?? 1)}`
 
@@ -89,15 +89,15 @@ export const autoscalerColumns: readonly TableColumn[] = [
 export const cronJobColumns: readonly TableColumn[] = [
   nameColumn,
   defineColumn("Schedule", createStringCellRenderer("spec", "schedule")),
-  defineColumn("Timezone", (object) => formatOrNone(getStringAt(object, "spec", "timeZone"))),
+  defineColumn("Timezone", (object) => formatEmptyAsNone(getStringAt(object, "spec", "timeZone"))),
   defineColumn("Suspend", (object) => getAtPath(object, "spec", "suspend") === true, "boolean"),
   defineColumn("Active", (object) => getArrayAt(object, "status", "active").length, "integer"),
   defineColumn("Last Schedule", (object, nowMs) =>
-    formatOrNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
+    formatEmptyAsNone(formatAge(getAtPath(object, "status", "lastScheduleTime"), nowMs).replace("<unknown>", "")),
   ),
   ageColumn,
   ...defineTemplateColumns("spec", "jobTemplate", "spec"),
-  defineWideColumn("Selector", () => "<none>"),
+  defineWideOutputColumn("Selector", () => "<none>"),
 ]
 export const jobColumns: readonly TableColumn[] = [
   nameColumn,

@@ -7,7 +7,11 @@ import { getFieldSchema } from "./shape.ts"
  * Returns Go's JSON decoding error for the first field with a wrong type, or undefined. For built-in kinds, kube-apiserver
  * reports this as 400 Bad Request and not as a validation error (422).
  */
-export function findTypeError(schema: OpenApiSchema | undefined, value: unknown, path: string): string | undefined {
+export function findJsonTypeMismatch(
+  schema: OpenApiSchema | undefined,
+  value: unknown,
+  path: string,
+): string | undefined {
   if (schema === undefined || value === null || value === undefined) return undefined
   if (!matchesSchemaType(schema, value)) {
     return `json: cannot unmarshal ${getGoValueName(value)} into Go struct field ${path} of type ${getGoTypeName(schema)}`
@@ -25,7 +29,7 @@ function findFirstTypeError(
   parts: readonly (readonly [OpenApiSchema | undefined, unknown, string])[],
 ): string | undefined {
   for (const [schema, value, path] of parts) {
-    const error = findTypeError(schema, value, path)
+    const error = findJsonTypeMismatch(schema, value, path)
     if (error !== undefined) return error
   }
   return undefined

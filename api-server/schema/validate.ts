@@ -3,7 +3,12 @@ import { stringifyLosslessJson } from "../../common/exact-json.ts"
 import { addToBoundedCache } from "../cache.ts"
 import type { OpenApiSchema } from "../definition.ts"
 import { type StatusCause, isJsonEqual, getOwnProperty, isObject } from "../object.ts"
-import { duplicateValueCause, invalidValueCause, unsupportedValueCause, requiredFieldCause } from "../status.ts"
+import {
+  duplicateValueFieldError,
+  invalidValueFieldError,
+  unsupportedValueFieldError,
+  requiredFieldError,
+} from "../status.ts"
 
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
@@ -29,7 +34,7 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
     return
   }
   if (schema.enum !== undefined && !schema.enum.some((allowed) => isJsonEqual(allowed, value))) {
-    out.push(unsupportedValueCause(path, value, schema.enum))
+    out.push(unsupportedValueFieldError(path, value, schema.enum))
   }
   if (typeof value === "string") checkText(schema, value, path, out)
   if (typeof value === "number" || typeof value === "bigint") checkNumber(schema, value, path, out)
@@ -62,14 +67,14 @@ function checkText(schema: OpenApiSchema, value: string, path: string, out: Stat
     out.push({ reason: "FieldValueTooLong", message: `Too long: may not be more than ${maxLength} bytes`, field: path })
   }
   if (minLength !== undefined && length < minLength) {
-    out.push(invalidValueCause(path, value, `${path} in body should be at least ${minLength} chars long`))
+    out.push(invalidValueFieldError(path, value, `${path} in body should be at least ${minLength} chars long`))
   }
   if (pattern !== undefined && compilePattern(pattern)?.test(value) === false) {
-    out.push(invalidValueCause(path, value, `${path} in body should match '${pattern}'`))
+    out.push(invalidValueFieldError(path, value, `${path} in body should match '${pattern}'`))
   }
   const form = format !== undefined && Object.hasOwn(formats, format) ? formats[format] : undefined
   if (form !== undefined && !form(value)) {
-    out.push(invalidValueCause(path, value, `${path} in body must be of type ${format}: "${value}"`))
+    out.push(invalidValueFieldError(path, value, `${path} in body must be of type ${format}: "${value}"`))
   }
 }
 
@@ -106,24 +111,24 @@ function checkNumber(schema: OpenApiSchema, value: number | bigint, path: string
   const { minimum, maximum, exclusiveMinimum, exclusiveMaximum, multipleOf, format } = schema
   if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum)) {
     const bound = exclusiveMinimum === true ? "greater than" : "greater than or equal to"
-    out.push(invalidValueCause(path, value, `${path} in body should be ${bound} ${minimum}`))
+    out.push(invalidValueFieldError(path, value, `${path} in body should be ${bound} ${minimum}`))
   }
   if (maximum !== undefined && (exclusiveMaximum === true ? value >= maximum : value > maximum)) {
     const bound = exclusiveMaximum === true ? "less than" : "less than or equal to"
-    out.push(invalidValueCause(path, value, `${path} in body should be ${bound} ${maximum}`))
+    out.push(invalidValueFieldError(path, value, `${path} in body should be ${bound} ${maximum}`))
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
-    out.push(invalidValueCause(path, value, `${path} in body should be a multiple of ${multipleOf}`))
+    out.push(invalidValueFieldError(path, value, `${path} in body should be a multiple of ${multipleOf}`))
   }
   if (format === "int32" && (value > 0x7fffffff || value < -0x80000000)) {
-    out.push(invalidValueCause(path, value, `Checked value must be of type integer with format int32`))
+    out.push(invalidValueFieldError(path, value, `Checked value must be of type integer with format int32`))
   }
 }
 
 function checkList(schema: OpenApiSchema, value: readonly unknown[], path: string, out: StatusCause[]): void {
   const { minItems, maxItems, uniqueItems } = schema
   if (minItems !== undefined && value.length < minItems) {
-    out.push(invalidValueCause(path, value.length, `${path} in body should have at least ${minItems} items`))
+    out.push(invalidValueFieldError(path, value.length, `${path} in body should have at least ${minItems} items`))
   }
   if (maxItems !== undefined && value.length > maxItems) {
     const text = `Too many: ${value.length}: must have at most ${maxItems} items`
@@ -142,7 +147,7 @@ function checkList(schema: OpenApiSchema, value: readonly unknown[], path: strin
   for (const [i, item] of value.entries()) {
     const id = getIdentity(item)
     const text = stringifyLosslessJson(id)
-    if (seen.has(text)) out.push(duplicateValueCause(`${path}[${i}]`, id))
+    if (seen.has(text)) out.push(duplicateValueFieldError(`${path}[${i}]`, id))
     seen.add(text)
     if (out.length >= MAX_CAUSES) return
   }
@@ -158,14 +163,14 @@ function checkMap(
   const getChildPath = (key: string) => (path === "" ? key : `${path}.${key}`)
   const size = Object.keys(value).length
   if (minProperties !== undefined && size < minProperties) {
-    out.push(invalidValueCause(path, size, `${path} in body should have at least ${minProperties} properties`))
+    out.push(invalidValueFieldError(path, size, `${path} in body should have at least ${minProperties} properties`))
   }
   if (maxProperties !== undefined && size > maxProperties) {
     const text = `Too many: ${size}: must have at most ${maxProperties} items`
     out.push({ reason: "FieldValueTooMany", message: text, field: path })
   }
   for (const key of schema.required ?? [])
-    if (getOwnProperty(value, key) === undefined) out.push(requiredFieldCause(getChildPath(key)))
+    if (getOwnProperty(value, key) === undefined) out.push(requiredFieldError(getChildPath(key)))
   for (const [key, item] of Object.entries(value)) {
     if (properties !== undefined && Object.hasOwn(properties, key)) check(properties[key], item, getChildPath(key), out)
     else if (typeof additionalProperties === "object") check(additionalProperties, item, getChildPath(key), out)
@@ -176,7 +181,7 @@ function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, 
   const fits = (part: OpenApiSchema) => validateAgainstSchema(part, value, path).length === 0
   for (const part of schema.allOf ?? []) check(part, value, path, out)
   if (schema.anyOf !== undefined && !schema.anyOf.some(fits)) {
-    out.push(invalidValueCause(path, "", `"${path}" must validate at least one schema (anyOf)`))
+    out.push(invalidValueFieldError(path, "", `"${path}" must validate at least one schema (anyOf)`))
     const first = schema.anyOf[0]
     if (first !== undefined) check(first, value, path, out)
   }
@@ -184,10 +189,10 @@ function checkCombinations(schema: OpenApiSchema, value: unknown, path: string, 
     const count = schema.oneOf.filter(fits).length
     if (count !== 1) {
       const found = count === 0 ? "Found none valid" : `Found ${count} valid alternatives`
-      out.push(invalidValueCause(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
+      out.push(invalidValueFieldError(path, "", `"${path}" must validate one and only one schema (oneOf). ${found}`))
     }
   }
   if (schema.not !== undefined && fits(schema.not)) {
-    out.push(invalidValueCause(path, "", `"${path}" must not validate the schema (not)`))
+    out.push(invalidValueFieldError(path, "", `"${path}" must not validate the schema (not)`))
   }
 }

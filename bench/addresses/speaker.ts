@@ -8,7 +8,7 @@ import { nodeMetaVersion } from "../../cluster/node-meta.ts"
 import { createFileDescriptorTable } from "../../io/descriptors.ts"
 import { createLabLayout } from "../../lab/layout.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { startActorSystem } from "../../supervision/system.ts"
 import { ip, node } from "../../test/support/announcer/facts.ts"
 import { pods, put } from "../../test/support/speaker/harness.ts"
@@ -50,7 +50,7 @@ const layer2: Layer2ThreadConfig = {
   descriptors: createFileDescriptorTable(),
   excludeInterfaces: "^lo$",
 }
-startActorSystem({ name, environment: createRealEnvironment(), log }).spawn({
+startActorSystem({ name, environment: createRealActorEnvironment(), log }).spawn({
   id: "speaker",
   actor: speakerActor,
   config: {

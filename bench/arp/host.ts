@@ -5,7 +5,7 @@ import { once } from "node:events"
 import type { Layer2Command } from "../../actors/layer2/messages.ts"
 import { createFileDescriptorTable } from "../../io/descriptors.ts"
 import type { Actor, Log } from "../../supervision/actor.ts"
-import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import { startActorSystem } from "../../supervision/system.ts"
 import { fullTable } from "../../test/support/speaker/tables.ts"
@@ -40,7 +40,7 @@ async function startC(program: string): Promise<number> {
 }
 
 function startTroupe(): number {
-  const system = startActorSystem({ name: "bench", environment: createRealEnvironment(), log: quiet })
+  const system = startActorSystem({ name: "bench", environment: createRealActorEnvironment(), log: quiet })
   system.spawn({ id: "speaker", actor: parent, config: undefined })
   return process.pid
 }

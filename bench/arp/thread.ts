@@ -4,7 +4,7 @@ import type { Layer2State } from "../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop } from "../../io/poll-loop.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
 
 const quiet: Log = { debug: () => {}, info: () => {}, warn: console.error, error: console.error }
@@ -14,7 +14,7 @@ runActorInThisThread<Layer2Config & { readonly descriptors: SharedArrayBuffer },
   {
     environment({ descriptors }) {
       const loop = createPollLoop(descriptors)
-      return createRealEnvironment({
+      return createRealActorEnvironment({
         timers: loop.timers,
         immediate: loop.immediate,
         packets: createPacketSocketApi(loop),

@@ -1,13 +1,13 @@
 // Runs Troupe's BGP actor in its thread in a separate process, below a parent that sends it the whole route set. It reads
 // commands as JSON lines, and prints one line for each changed report.
 import { createInterface } from "node:readline"
-import type { DesiredPeer } from "../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../actors/session/messages.ts"
 import { startSpeaker } from "../../test/support/session/system.ts"
 import { prefixes } from "./prefixes.ts"
 
 export interface SenderCommand {
   /** Omit to remove the peer. */
-  readonly peer?: Pick<DesiredPeer["session"], "address" | "port" | "myASN" | "peerASN">
+  readonly peer?: Pick<DesiredBgpPeer["session"], "address" | "port" | "myASN" | "peerASN">
   readonly routes: number
 }
 

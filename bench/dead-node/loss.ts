@@ -4,11 +4,11 @@ import { setTimeout } from "node:timers/promises"
 import { runProgram } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { DevCluster } from "../../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../../dev-cluster/demo.ts"
-import { withParentDeathSignal, killAndWait } from "../../dev-cluster/process.ts"
+import { waitForResponsesFromAllNodes } from "../../dev-cluster/demo.ts"
+import { wrapCommandToDieWithParent, killAndWait } from "../../dev-cluster/process.ts"
 import {
-  type PollingRequestResult,
-  reusesFailedSourcePort,
+  type HttpPollResult,
+  hasSourcePortOfFailedRequest,
   startHttpPollingClient,
 } from "../../dev-cluster/polling-client.ts"
 import { waitForSpeakerRollout } from "../../dev-cluster/troupe.ts"
@@ -77,7 +77,7 @@ export async function restore(cluster: DevCluster, { node, loses }: NodeLoss, ip
   await (loses === "power" ? cluster.powerOn(node) : setLink(cluster, node, "up"))
   await waitForSpeakerRollout(cluster)
   await proxiesFollow(cluster)
-  await waitForAllBackends(cluster, ip)
+  await waitForResponsesFromAllNodes(cluster, ip)
 }
 
 /** Flushes conntrack entries, which last two minutes and would otherwise affect the next run. */
@@ -88,7 +88,7 @@ async function forgetConnections({ layout }: DevCluster, ip: string): Promise<vo
 
 /** Follows the condition `Ready` of the application's Pods. Each node has one Pod. */
 function watchPods({ kubeconfig }: DevCluster) {
-  const { command, args } = withParentDeathSignal("kubectl", [
+  const { command, args } = wrapCommandToDieWithParent("kubectl", [
     `--kubeconfig=${kubeconfig}`,
     "get",
     "pods",
@@ -112,15 +112,11 @@ function watchPods({ kubeconfig }: DevCluster) {
   }
 }
 
-function failures(
-  all: readonly PollingRequestResult[],
-  fromMs: number,
-  seconds: number,
-): Omit<NodeLossResult, "notReadyMs"> {
+function failures(all: readonly HttpPollResult[], fromMs: number, seconds: number): Omit<NodeLossResult, "notReadyMs"> {
   const results = all.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + seconds * 1000)
   const failed = results.filter(({ error }) => error !== undefined).toSorted((a, b) => a.atMs - b.atMs)
-  const reused = failed.filter((one) => reusesFailedSourcePort(one, failed))
-  const times = (some: readonly PollingRequestResult[]) => some.map(({ atMs }) => atMs - fromMs)
+  const reused = failed.filter((one) => hasSourcePortOfFailedRequest(one, failed))
+  const times = (some: readonly HttpPollResult[]) => some.map(({ atMs }) => atMs - fromMs)
   return { requests: results.length, failedMs: times(failed), reusedPortMs: times(reused) }
 }
 

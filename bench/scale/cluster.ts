@@ -5,8 +5,13 @@ import { findApiServerBinaries, startKubeApiServer } from "../../dev-cluster/pro
 import type { ApiRequest } from "../../kubernetes/client/cluster.ts"
 import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getCollectionPath, type LabKubernetesObject } from "../../lab/kube.ts"
-import { buildLayer2Pool, buildNamespace, buildService, systemNamespace } from "../../lab/objects.ts"
+import { getApiCollectionPath, type LabKubernetesObject } from "../../lab/kube.ts"
+import {
+  buildLayer2Pool,
+  buildNamespaceManifest,
+  buildLabServiceManifest,
+  labInstallNamespace,
+} from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { putObjects } from "./etcd.ts"
 
@@ -47,7 +52,7 @@ export async function startBenchCluster() {
   }
   const post = (path: string, body: unknown) => request({ verb: "create", path, body })
   const create = (object: LabKubernetesObject) =>
-    post(getCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
+    post(getApiCollectionPath({ ...object, namespace: object.metadata.namespace }), object)
   const patch = (path: string, body: unknown) =>
     request({ verb: "patch", path, body, contentType: "application/merge-patch+json" })
 
@@ -57,13 +62,13 @@ export async function startBenchCluster() {
       spec: { ...definition.spec, conversion: { strategy: "None" } },
     })
   }
-  await create(buildNamespace(systemNamespace))
-  await post(`/api/v1/namespaces/${systemNamespace}/serviceaccounts`, { metadata: { name: "default" } })
+  await create(buildNamespaceManifest(labInstallNamespace))
+  await post(`/api/v1/namespaces/${labInstallNamespace}/serviceaccounts`, { metadata: { name: "default" } })
   for (const object of buildLayer2Pool("bench", ["198.18.0.0/16"])) await create(object)
 
   const etcdSocket = join(dirname(server.kubeconfig), "etcd.sock:0")
   const pathOf = (object: LabKubernetesObject) =>
-    `${getCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
+    `${getApiCollectionPath({ ...object, namespace: object.metadata.namespace })}/${object.metadata.name}`
   /** The first object exists already. The others are stored with the defaults and managed fields that the server gave it. */
   async function storeCopies(prefix: string, [first, ...others]: readonly LabKubernetesObject[]): Promise<void> {
     if (first === undefined) return
@@ -98,14 +103,14 @@ export async function startBenchCluster() {
     },
     /** Speakers with the same `ring` label join each other. */
     async addPod(index: number, ring: string): Promise<void> {
-      const metadata = { name: `pod-${index}`, namespace: systemNamespace, labels: { ring } }
+      const metadata = { name: `pod-${index}`, namespace: labInstallNamespace, labels: { ring } }
       await create({
         apiVersion: "v1",
         kind: "Pod",
         metadata,
         spec: { nodeName: `node-${index}`, containers: [{ name: "main", image: "none" }] },
       })
-      await patch(`/api/v1/namespaces/${systemNamespace}/pods/${metadata.name}/status`, {
+      await patch(`/api/v1/namespaces/${labInstallNamespace}/pods/${metadata.name}/status`, {
         status: { phase: "Running", podIP: nodeAddress(index) },
       })
     },
@@ -135,7 +140,7 @@ const nameOf = (index: number): string => `service-${index}`
 const clusterIpOf = (index: number): string => `10.96.${32 + (index >> 7)}.${1 + (index & 127)}`
 
 const serviceObject = (index: number, type: ServiceType, onlyOn?: number): LabKubernetesObject => ({
-  ...buildService(nameOf(index)),
+  ...buildLabServiceManifest(nameOf(index)),
   spec: {
     type,
     selector: { app: nameOf(index) },

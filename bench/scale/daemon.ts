@@ -7,7 +7,7 @@ import path from "node:path"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import type * as imageProgram from "../../deploy/image/program.ts"
-import { systemNamespace } from "../../lab/objects.ts"
+import { labInstallNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
 
@@ -29,7 +29,7 @@ async function writeBundle(project: string, directory: string): Promise<void> {
     fs.writeFileSync(path.join(directory, file.path), file.content)
   }
   fs.symlinkSync(path.join(project, "node_modules"), path.join(directory, "node_modules"))
-  for (const file of image.buildLauncherFiles()) {
+  for (const file of image.buildImageLauncherScripts()) {
     if ("content" in file)
       fs.writeFileSync(
         path.join(directory, file.path),
@@ -72,7 +72,7 @@ export async function startDaemon(cluster: BenchCluster, program: Program, node:
   const command = [
     coldIn === undefined ? executable : uncachedCopy(executable, path.join(coldIn, netns)),
     ...first,
-    `--namespace=${systemNamespace}`,
+    `--namespace=${labInstallNamespace}`,
     ...(role === "speaker" ? [`--node-name=${netns}`, `--pod-name=pod-${node}`] : ["--webhook-mode=disabled"]),
     // Several controllers run side by side, and a standby would use less than a leader.
     ...(role === "controller" && program.isTroupe ? ["--leader-elect=false"] : []),

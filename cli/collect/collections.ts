@@ -1,6 +1,6 @@
-import type { ResourceCollection } from "../../kubernetes/client/collections.ts"
+import type { ApiResourceCollection } from "../../kubernetes/client/collections.ts"
 
-export interface SupportArchiveCollection extends ResourceCollection {
+export interface SupportArchiveCollection extends ApiResourceCollection {
   /** File name in the archive. */
   readonly file: string
 }

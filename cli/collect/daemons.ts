@@ -6,11 +6,11 @@ import { readStreamTail } from "../../admin/connect/log-text.ts"
 /** A controller or speaker, and the ways to connect to its debug endpoint, in order of preference. */
 export interface DaemonWithDebugTransports {
   readonly name: string
-  readonly transports: readonly DebugTransport[]
+  readonly transports: readonly DaemonDebugTransport[]
 }
 
 /** A way to send GET requests to a daemon's debug endpoint. */
-export interface DebugTransport {
+export interface DaemonDebugTransport {
   /** A description of the transport for error messages, such as `debug socket /run/…`. */
   readonly name: string
   readonly get: (path: string) => Promise<DebugResult>
@@ -49,7 +49,7 @@ const maxStatusPages = 100
 async function addStatusPages(
   files: Record<string, string>,
   name: string,
-  transport: DebugTransport,
+  transport: DaemonDebugTransport,
 ): Promise<readonly string[]> {
   let body = files["status.json"] ?? ""
   for (let page = 2; ; page++) {
@@ -92,13 +92,13 @@ export async function collectDaemonDebugFiles({
 }
 
 /** Connects to a daemon's debug socket on this machine. */
-export const createDebugSocketTransport = (socketPath: string): DebugTransport => ({
+export const createDebugSocketTransport = (socketPath: string): DaemonDebugTransport => ({
   name: `debug socket ${socketPath}`,
   get: (path) => request({ socketPath, path }),
 })
 
 /** Connects directly to a daemon's health port. */
-export const createHealthPortTransport = (host: string, port: number): DebugTransport => ({
+export const createHealthPortTransport = (host: string, port: number): DaemonDebugTransport => ({
   name: `${host}:${port}`,
   get: (path) => request({ host, port, path }),
 })
@@ -109,7 +109,7 @@ export const createPortForwardTransport = (
   namespace: string,
   pod: string,
   port: number,
-): DebugTransport => ({
+): DaemonDebugTransport => ({
   name: "port forwarding",
   async get(path) {
     const forwarded = await cluster.forward({ namespace, pod, port })
@@ -130,7 +130,7 @@ export const createPodProxyTransport = (
   namespace: string,
   pod: string,
   port: number,
-): DebugTransport => ({
+): DaemonDebugTransport => ({
   name: "the API server's proxy",
   async get(path) {
     const opened = await cluster.open({

@@ -3,7 +3,7 @@ import {
   addIgnoredNamespaceOptions,
   addDaemonSelectionOptions,
   createOutputOption,
-  daemonSelectionHelp,
+  daemonSelectionHelpText,
 } from "../connect-options.ts"
 
 /** Adds `troupe actors`. */
@@ -11,7 +11,7 @@ export function addActorsCommand(program: TroupeCommand, exit: (code: number) =>
   const actors = addIgnoredNamespaceOptions(addDaemonSelectionOptions(program.command("actors")))
     .description("Show the actor tree of each daemon")
     .addOption(createOutputOption())
-    .notes(`${daemonSelectionHelp}
+    .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (options) => exit(await (await import("./actors.ts")).runActorsCommand(options)))

@@ -1,6 +1,6 @@
 import type { ActorTreeNode } from "../../supervision/introspection.ts"
 import { UserError } from "../../common/user-error.ts"
-import { type ActorsResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
+import { type DebugActorTreeResponse, fetchActorTree, killActor } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
@@ -17,7 +17,7 @@ export interface ActorsCommandOptions extends DaemonSelectionOptions {
  */
 export const runActorsCommand = (options: ActorsCommandOptions): Promise<number> =>
   withSelectedDaemons(options, async ({ daemons, missing }) => {
-    const answers: Record<string, ActorsResponse> = {}
+    const answers: Record<string, DebugActorTreeResponse> = {}
     const silent = [...missing]
     for (const { name, at } of daemons) {
       try {

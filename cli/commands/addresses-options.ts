@@ -1,11 +1,11 @@
 import type { TroupeCommand } from "../command.ts"
-import { addIgnoredNamespaceOptions, addInstallationOptions } from "../connect-options.ts"
+import { addIgnoredNamespaceOptions, addClusterAndNamespaceOptions } from "../connect-options.ts"
 
 /** Adds `troupe addresses export` and `troupe addresses import`. */
 export function addAddressesCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const addresses = program.command("addresses").description("Back up and restore the addresses of Services")
   addIgnoredNamespaceOptions(
-    addInstallationOptions(
+    addClusterAndNamespaceOptions(
       addresses.command("export").description("Print the addresses of existing and recently deleted Services"),
     ),
     "refuse",
@@ -16,7 +16,7 @@ Also works in a cluster that runs MetalLB.
 Exit code: 0 exported; 1 the cluster could not be read.`)
     .action(async (options) => exit(await (await import("./addresses.ts")).runAddressesExportCommand(options)))
   addIgnoredNamespaceOptions(
-    addInstallationOptions(
+    addClusterAndNamespaceOptions(
       addresses.command("import").description("Reserve the addresses in an export file for their Services"),
     ),
     "refuse",

@@ -1,12 +1,12 @@
-import { exportAddresses, importAddresses } from "../../admin/addresses.ts"
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { exportServiceAddresses, importServiceAddresses } from "../../admin/addresses.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
 import { formatAddressRetentionRecords, parseAddressRetentionRecords } from "../../config/address-records.ts"
 
-interface AddressesOptions extends ClusterOptions {
+interface AddressesOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
 }
 
@@ -15,7 +15,9 @@ interface AddressesOptions extends ClusterOptions {
  * @throws {UserError} if the cluster cannot be read.
  */
 export async function runAddressesExportCommand(options: AddressesOptions): Promise<number> {
-  const records = await withCluster(options, (cluster) => exportAddresses(cluster, options.troupeNamespace))
+  const records = await withClusterClient(options, (cluster) =>
+    exportServiceAddresses(cluster, options.troupeNamespace),
+  )
   print(`# SERVICE ADDRESSES [RELEASED]\n${formatAddressRetentionRecords(records)}`.trimEnd())
   return exitCode.ok
 }
@@ -35,8 +37,8 @@ export async function runAddressesImportCommand(
       `${name}:${invalidLines[0]}: Expected NAMESPACE/NAME ADDRESS[,ADDRESS] [TIME]. Nothing was imported.`,
     )
   if (records.size === 0) throw new UserError(`${name} contains no assignments.`)
-  const skipped = await withCluster(options, (cluster) =>
-    importAddresses(cluster, options.troupeNamespace, records, Date.now()),
+  const skipped = await withClusterClient(options, (cluster) =>
+    importServiceAddresses(cluster, options.troupeNamespace, records, Date.now()),
   )
   print([...skipped, `Imported ${records.size - skipped.length} of ${records.size} assignments.`].join("\n"))
   return skipped.length === 0 ? exitCode.ok : exitCode.failed

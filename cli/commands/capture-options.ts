@@ -1,10 +1,10 @@
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import type { TroupeCommand } from "../command.ts"
-import { addInstallationOptions, addServiceFilterOptions, daemonSelectionHelp } from "../connect-options.ts"
+import { addClusterAndNamespaceOptions, addServiceFilterOptions, daemonSelectionHelpText } from "../connect-options.ts"
 
 /** Adds `troupe capture`. */
 export function addCaptureCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addInstallationOptions(program.command("capture <target...>")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("capture <target...>")))
     .description("Capture an address's ARP, NDP, BGP and BFD packets")
     .option("-w, --write <file>", "Output file, or - (default: standard output, unless it is a terminal)")
     .option("--nodes <names>", "Capture only on these nodes (comma-separated)")
@@ -17,7 +17,7 @@ directions. The output is pcapng with one interface for each node.
   troupe capture 192.0.2.200 | tcpdump -r -
   troupe capture svc/web -n shop | wireshark -k -i -
   troupe capture peer/router --seconds 30 -w router.pcapng
-${daemonSelectionHelp}
+${daemonSelectionHelpText}
 
 Also needs create serviceaccounts/token in Troupe's namespace. A speaker with --capture=false refuses.
 

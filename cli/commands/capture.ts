@@ -8,10 +8,10 @@ import { fetchCapturedFrames, fetchSpeakerStatus } from "../../admin/connect/deb
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
-import { withCluster } from "../../admin/connect/cluster.ts"
-import type { ResourceArgument } from "../../admin/connect/target.ts"
+import { withClusterClient } from "../../admin/connect/cluster.ts"
+import type { CliResourceArgument } from "../../admin/connect/target.ts"
 import { fetchServices, getIngressAddresses, type ServiceFilterOptions } from "../../admin/connect/select-services.ts"
-import { createStopSignal } from "../waiting.ts"
+import { createAbortSignalForShutdown } from "../waiting.ts"
 
 export interface CaptureCommandOptions extends DaemonSelectionOptions, ServiceFilterOptions {
   readonly write?: string
@@ -28,7 +28,7 @@ const responseTimeoutMs = 20_000
  * Runs `troupe capture` and returns the exit code.
  * @throws {UserError} if the target or a node is not found, or the output cannot be written.
  */
-export async function runCaptureCommand(target: ResourceArgument, options: CaptureCommandOptions): Promise<number> {
+export async function runCaptureCommand(target: CliResourceArgument, options: CaptureCommandOptions): Promise<number> {
   const maxPackets = parsePositiveInteger("--packets", options.packets)
   const seconds =
     options.seconds === undefined ? Number.POSITIVE_INFINITY : parsePositiveInteger("--seconds", options.seconds)
@@ -36,7 +36,7 @@ export async function runCaptureCommand(target: ResourceArgument, options: Captu
   return withSelectedDaemons(options, async ({ daemons, missing }) => {
     const speakers = selectSpeakers(daemons, options.nodes)
     const address = await resolveTargetAddress(target, speakers, options)
-    const signal = createStopSignal()
+    const signal = createAbortSignalForShutdown()
     const id = randomBytes(8).toString("hex")
     const file = new PcapngWriter(write)
     const problems = new Map<string, string>()
@@ -121,7 +121,7 @@ function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): 
  * otherwise to a Service.
  */
 async function resolveTargetAddress(
-  { type, name }: ResourceArgument,
+  { type, name }: CliResourceArgument,
   speakers: readonly Daemon[],
   options: CaptureCommandOptions,
 ): Promise<string> {
@@ -130,7 +130,7 @@ async function resolveTargetAddress(
   const known = parseIp(name) ?? (isService ? undefined : await findPeerAddress(name, speakers))
   if (known !== undefined) return known
   if (type === "peer") throw new UserError(`No speaker has a session with the BGPPeer ${name}.`)
-  const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
+  const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))
   const [first, ...others] = services.flatMap(getIngressAddresses)
   if (first === undefined) throw new UserError(`Service ${name} has no address.`)
   if (others.length > 0) printError(`Capturing ${first}. To capture ${others.join(" or ")}, name that address.`)

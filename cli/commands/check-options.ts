@@ -1,9 +1,9 @@
 import type { TroupeCommand } from "../command.ts"
-import { addClusterOptions, createOutputOption } from "../connect-options.ts"
+import { addClusterSelectionOptions, createOutputOption } from "../connect-options.ts"
 
 /** Adds `troupe check --pre`. */
 export function addCheckCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addClusterOptions(program.command("check"))
+  addClusterSelectionOptions(program.command("check"))
     .description("Check whether a cluster is ready for Troupe")
     .requiredOption("--pre", "Run the pre-installation checks. After installing, use troupe status")
     .addOption(createOutputOption())

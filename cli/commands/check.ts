@@ -1,10 +1,10 @@
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   configMapCollection,
   namespaceCollection,
   nodeCollection,
-  defineCollection,
+  defineApiCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
@@ -13,21 +13,21 @@ import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { checkBeforeInstall } from "../check/before-install.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
-import { type MigrationFinding, formatFindingSection } from "../migrate/finding.ts"
+import { listApiCollection } from "../../admin/manifests/cluster.ts"
+import { type MigrationFinding, formatMigrationFindingSection } from "../migrate/finding.ts"
 import { print } from "../../common/output.ts"
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface PreInstallCheckOptions extends ClusterOptions {
+export interface PreInstallCheckOptions extends ClusterSelectionOptions {
   readonly output: OutputFormat
 }
 
-const wanted: readonly ResourceCollection[] = [
+const wanted: readonly ApiResourceCollection[] = [
   nodeCollection,
   namespaceCollection,
-  defineCollection("v1", "pods", "Pod"),
+  defineApiCollection("v1", "pods", "Pod"),
   daemonSetCollection,
   deploymentCollection,
   crdCollection,
@@ -48,10 +48,10 @@ const created = [
  * @throws {UserError} if the cluster cannot be read.
  */
 export function runPreInstallCheckCommand(options: PreInstallCheckOptions): Promise<number> {
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     const [version, lists, denied] = await Promise.all([
       cluster.request({ verb: "get", path: "/version", resource: "version" }),
-      Promise.all(wanted.map((collection) => listCollection(cluster, collection))),
+      Promise.all(wanted.map((collection) => listApiCollection(cluster, collection))),
       Promise.all(created.map(([group, resource]) => isDenied(cluster, group, resource))),
     ])
     if (!version.ok) throw new UserError(version.error.message)
@@ -94,6 +94,9 @@ export function describePreInstallFindings(findings: readonly MigrationFinding[]
   const { first = [], others = [] } = Object.groupBy(findings, ({ impact }) => (impact === "first" ? impact : "others"))
   const verdict =
     first.length === 0 ? "Troupe would work in this cluster" : "Troupe would not work in this cluster as it is"
-  const sections = [formatFindingSection("DO THIS FIRST", first), formatFindingSection("GOOD TO KNOW", others)]
+  const sections = [
+    formatMigrationFindingSection("DO THIS FIRST", first),
+    formatMigrationFindingSection("GOOD TO KNOW", others),
+  ]
   return [verdict, ...sections.flat()].join("\n")
 }

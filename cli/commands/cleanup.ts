@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 import type { ApiRequest, ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   nodeCollection,
   serviceCollection,
   crdCollection,
@@ -10,13 +10,13 @@ import {
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollectionOrThrow } from "../../admin/manifests/cluster.ts"
+import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { printError, print } from "../../common/output.ts"
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
-import { controllerConfigMaps } from "../../kubernetes/client/config-map-store.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
+import { controllerConfigMapCollection } from "../../kubernetes/client/config-map-store.ts"
 
-export interface CleanupCommandOptions extends ClusterOptions {
+export interface CleanupCommandOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly yes?: boolean
 }
@@ -40,7 +40,7 @@ const staleMs = 60_000
  * @throws {UserError} if the cluster cannot be read, or Troupe is still running.
  */
 export function runCleanupCommand({ yes = false, ...options }: CleanupCommandOptions): Promise<number> {
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     const left = await listLeftovers(cluster, options.troupeNamespace)
     if (left.length === 0) {
       print("Troupe has left nothing behind in this cluster.")
@@ -64,14 +64,14 @@ async function listLeftovers(
   cluster: Pick<ApiServerClient, "request">,
   namespace: string,
 ): Promise<readonly Leftover[]> {
-  const leases: ResourceCollection = {
+  const leases: ApiResourceCollection = {
     path: `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`,
     resource: "leases",
     kind: "Lease",
     apiVersion: "coordination.k8s.io/v1",
     fieldSelector: `metadata.name=${leaseName}`,
   }
-  const listAll = (collection: ResourceCollection) => listCollectionOrThrow(cluster, collection)
+  const listAll = (collection: ApiResourceCollection) => listApiCollectionOrThrow(cluster, collection)
   const held = await listAll(leases)
   const holder = held.find(isHeld)
   if (holder !== undefined)
@@ -87,8 +87,8 @@ async function listLeftovers(
     ...(await listAll(serviceCollection)).flatMap(findLeftoverConditions),
     ...(await listAll(nodeCollection)).flatMap(findLeftoverTaints),
     ...held.map((lease) => toDeletion(leases, lease)),
-    ...(await listAll(controllerConfigMaps(namespace))).map((configMap) =>
-      toDeletion(controllerConfigMaps(namespace), configMap),
+    ...(await listAll(controllerConfigMapCollection(namespace))).map((configMap) =>
+      toDeletion(controllerConfigMapCollection(namespace), configMap),
     ),
     ...(await listAll(crdCollection))
       .filter((crd) => getObjectAt(crd, "spec")["group"] === apiGroup)
@@ -101,7 +101,7 @@ function isHeld(lease: JsonObject): boolean {
   return asString(holderIdentity) !== "" && Date.now() - Date.parse(asString(renewTime)) < staleMs
 }
 
-const toDeletion = ({ path, resource, kind }: ResourceCollection, object: JsonObject): Leftover => {
+const toDeletion = ({ path, resource, kind }: ApiResourceCollection, object: JsonObject): Leftover => {
   const name = asString(getObjectAt(object, "metadata")["name"])
   return { subject: `${kind} ${name}`, removal: { verb: "delete", path: `${path}/${name}`, resource } }
 }

@@ -20,19 +20,19 @@ import {
 } from "../collect/daemons.ts"
 import { explainAllServices } from "../collect/explanations.ts"
 import { readHostNetworkState } from "../collect/local.ts"
-import { readStreamTail, withTruncationNote } from "../../admin/connect/log-text.ts"
+import { readStreamTail, prependTruncationNote } from "../../admin/connect/log-text.ts"
 import { type DaemonPod, selectDaemonPods, readContainerLog } from "../../admin/connect/pods.ts"
-import { redactObject, redactText } from "../collect/redact.ts"
+import { redactSecretsInObject, redactSecretsInText } from "../collect/redact.ts"
 import { SecretScrubber } from "../collect/scrub.ts"
 import { listSupportArchiveCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { printError, describeSystemError } from "../../common/output.ts"
-import { type ClusterOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, type ClusterSelection, selectCluster } from "../../admin/connect/cluster.ts"
 import { exitCode } from "../../common/exit-code.ts"
 
-export interface CollectCommandOptions extends ClusterOptions {
+export interface CollectCommandOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly out?: string
   readonly since?: string
@@ -109,7 +109,7 @@ async function collectAll(
   // Redact all objects before writing any, since a secret of a later object may appear in an earlier one.
   const redacted = lists.map(({ file, objects }) => ({
     file,
-    objects: objects.map((object) => redactObject(object, createSecretRecorder(context))),
+    objects: objects.map((object) => redactSecretsInObject(object, createSecretRecorder(context))),
   }))
   const about = describeCollection(context, options, connection, version?.ok ? version.value : undefined, now)
   await add(context, "about.json", about)
@@ -185,7 +185,7 @@ async function readObjects(
 ): Promise<readonly ObjectsOfFile[]> {
   const lists: ObjectsOfFile[] = []
   for (const wanted of listSupportArchiveCollections(namespace)) {
-    const found = await listCollection(cluster, wanted, true)
+    const found = await listApiCollection(cluster, wanted, true)
     if ("failure" in found) errors.push(`objects/${wanted.file}: ${found.failure}`)
     else if (found.objects.length > 0) lists.push({ file: wanted.file, objects: found.objects })
   }
@@ -234,12 +234,12 @@ async function addLogs(context: CollectContext, cluster: ApiServerClient, pod: D
 async function addLabLogs(context: CollectContext, directory: string): Promise<void> {
   for (const file of listFiles(directory, ".log")) {
     const tail = await readStreamTail(fs.createReadStream(`${directory}/${file}`), context.logLimitBytes)
-    await add(context, `pods/${file}`, redactAndRecord(context, withTruncationNote(tail)))
+    await add(context, `pods/${file}`, redactAndRecord(context, prependTruncationNote(tail)))
   }
 }
 
 const redactAndRecord = (context: CollectContext, text: string): string =>
-  redactText(text, createSecretRecorder(context))
+  redactSecretsInText(text, createSecretRecorder(context))
 const createSecretRecorder =
   ({ scrubber }: CollectContext) =>
   (secret: string, isCertain: boolean): void =>

@@ -9,16 +9,21 @@ import {
 import { asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { getObjectId, isMetalLBResource, toObjectKey, metallbGroup } from "../../admin/manifests/objects.ts"
+import {
+  getKubernetesObjectId,
+  isMetalLBResource,
+  toKubernetesObjectKey,
+  metallbGroup,
+} from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
-import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 
-export interface ConfigCheckOptions extends ClusterOptions {
+export interface ConfigCheckOptions extends ClusterSelectionOptions {
   readonly filename?: readonly string[]
   readonly recursive?: boolean
   readonly troupeNamespace?: string
@@ -46,9 +51,11 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
         "configuration",
       )
     : undefined
-  const written = new Set(parsed.manifests.map(({ object }) => toObjectKey(getObjectId(object, installNamespace))))
+  const written = new Set(
+    parsed.manifests.map(({ object }) => toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace))),
+  )
   const present: readonly ObjectWithFileLocation[] = (cluster?.objects ?? [])
-    .filter((object) => !written.has(toObjectKey(getObjectId(object, installNamespace))))
+    .filter((object) => !written.has(toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
   const isComplete = cluster !== undefined && cluster.warnings.length === 0
   const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {

@@ -2,19 +2,19 @@ import { Option } from "commander"
 import { apiGroup } from "../../common/api-group.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
-  addInstallationOptions,
+  addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   addServiceFilterOptions,
-  clusterSelectionHelp,
+  clusterSelectionHelpText,
 } from "../connect-options.ts"
 
 /** Adds `troupe dashboard`. */
 export function addDashboardCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addInstallationOptions(program.command("dashboard")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("dashboard")))
     .description("Show nodes, Services, pools and BGP sessions in a browser")
     .addOption(createLoadBalancerClassOption())
     .addOption(new Option("--port <port>", "Port on 127.0.0.1").default("0", "any free port"))
-    .notes(`${clusterSelectionHelp}
+    .notes(`${clusterSelectionHelpText}
 
 Serves a read-only page on this machine and prints its URL. The page uses your rights, so keep the URL private. It shows the
 Services of all namespaces unless you use -n or -l.

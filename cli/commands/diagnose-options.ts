@@ -1,7 +1,7 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  serviceNamingHelp,
-  addInstallationOptions,
+  serviceArgumentHelpText,
+  addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   createOutputOption,
   addServiceFilterOptions,
@@ -9,7 +9,7 @@ import {
 
 /** Adds `troupe diagnose`. */
 export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addInstallationOptions(program.command("diagnose [service...]")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("diagnose [service...]")))
     .description("Test Services, and show the cause and fix of each failure")
     .addOption(createLoadBalancerClassOption())
     .option("--from <ip>", "Check the return path to this client (default: the last client seen by ARP)")
@@ -18,7 +18,7 @@ export function addDiagnoseCommand(program: TroupeCommand, exit: (code: number) 
     .option("--timeout <duration>", "Stop after this time (default: none, but --wait stops repeating after 5m)")
     .option("--verbose", "Also show the checks that passed (same as -o wide)")
     .addOption(createOutputOption())
-    .notes(`${serviceNamingHelp}
+    .notes(`${serviceArgumentHelpText}
 Without a name, tests the LoadBalancer Services of all namespaces, or those that -n and -l select.
 
 Follows the path of a client's packet: address, announcement, ARP, NDP or route, ingress, endpoints, return path.

@@ -1,4 +1,4 @@
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseResourceArgument } from "../../admin/connect/target.ts"
 import { UserError } from "../../common/user-error.ts"
@@ -10,11 +10,11 @@ import { UserError } from "../../common/user-error.ts"
  */
 export async function resolveDiagnoseTarget(
   words: readonly string[],
-  options: ClusterOptions & ServiceFilterOptions,
+  options: ClusterSelectionOptions & ServiceFilterOptions,
 ): Promise<{ readonly name?: string; readonly only?: ReadonlySet<string> }> {
   const { name } = parseResourceArgument(words, ["service"])
   if (name === undefined && options.selector === undefined) return {}
-  const keys = (await withCluster(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
+  const keys = (await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))).map(getServiceKey)
   if (keys[0] === undefined) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   return name !== undefined && keys.length === 1 ? { name: keys[0] } : { only: new Set(keys) }
 }

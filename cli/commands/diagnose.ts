@@ -1,13 +1,13 @@
-import { type DiagnoseRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
+import { type ServiceDiagnosisRequest, diagnoseServices } from "../../admin/diagnose/diagnose-services.ts"
 import { describeDiagnoses, describeDiagnosis } from "../../admin/diagnose/text.ts"
 import { print } from "../../common/output.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
-import { summarizeChecks } from "../../diagnosis/summary.ts"
+import { summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { parseTimeoutMs, repeatUntilOk, type WaitOptions } from "../waiting.ts"
+import { parseTimeoutMs, repeatUntilOk, type WaitFlagOptions } from "../waiting.ts"
 
-export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
+export interface DiagnoseCommandOptions extends ServiceDiagnosisRequest, Partial<WaitFlagOptions> {
   readonly verbose?: boolean
   readonly output: OutputFormat
 }
@@ -16,7 +16,7 @@ export interface DiagnoseOptions extends DiagnoseRequest, Partial<WaitOptions> {
  * Runs `troupe diagnose` and returns the exit code.
  * @throws {UserError} if the cluster cannot be read, or the Service does not exist.
  */
-export async function runDiagnoseCommand(name: string | undefined, options: DiagnoseOptions): Promise<number> {
+export async function runDiagnoseCommand(name: string | undefined, options: DiagnoseCommandOptions): Promise<number> {
   const { output, verbose = false, timeout } = options
   const signal =
     timeout === undefined ? new AbortController().signal : AbortSignal.timeout(Math.ceil(parseTimeoutMs({ timeout })))
@@ -28,7 +28,7 @@ export async function runDiagnoseCommand(name: string | undefined, options: Diag
     found = later.map((diagnosis) =>
       signal.aborted && diagnosis.state === "unknown" ? (earlier.get(diagnosis.service) ?? diagnosis) : diagnosis,
     )
-    return summarizeChecks(found.flatMap(({ checks }) => checks))
+    return summarizeDiagnosticChecks(found.flatMap(({ checks }) => checks))
   }
   const { exitCode } = await repeatUntilOk(
     { ...options, timeout: timeout ?? "5m" },

@@ -4,16 +4,16 @@ import { UserError } from "../../common/user-error.ts"
 import { requestDrain } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
-import { withCluster } from "../../admin/connect/cluster.ts"
+import { withClusterClient } from "../../admin/connect/cluster.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { describeDrainStatus } from "../../admin/status/drain.ts"
-import { parseTimeoutMs, type WaitOptions } from "../waiting.ts"
+import { parseTimeoutMs, type WaitFlagOptions } from "../waiting.ts"
 import { setDrainTaint } from "./drain-taint.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-export interface DrainOptions extends DaemonSelectionOptions, WaitOptions {
+export interface DrainOptions extends DaemonSelectionOptions, WaitFlagOptions {
   readonly undo?: boolean
   readonly force?: boolean
   readonly status?: boolean
@@ -98,6 +98,6 @@ async function applyAction(
     const more = stranded.length > names.length ? ` and ${stranded.length - names.length} more` : ""
     throw new UserError(`No other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`)
   }
-  await withCluster(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
+  await withClusterClient(options, (cluster) => setDrainTaint(cluster, name, action === "drain"))
   return requestDrain(at, "status", false)
 }

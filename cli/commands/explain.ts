@@ -7,14 +7,14 @@ import { type ObservedClusterState, buildDiagnosisInputIndex } from "../../admin
 import { exitCode } from "../../common/exit-code.ts"
 import { print } from "../../common/output.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { explainService, type ServiceExplanation } from "../../admin/planning/explain.ts"
 import { buildLiveSpeakerState } from "../../admin/planning/live-state.ts"
 import { selectCluster } from "../../admin/connect/cluster.ts"
 import { type ServiceFilterOptions, selectServices, getServiceKey } from "../../admin/connect/select-services.ts"
 import { type Daemon, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
-import { type CurrentClusterObjects, readCurrentObjects, type ClusterOrFilesOptions } from "./plan.ts"
+import { type CurrentClusterObjects, readObjectsFromClusterOrFiles, type ClusterOrFilesOptions } from "./plan.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
 export interface ExplainCommandOptions extends ClusterOrFilesOptions, ServiceFilterOptions {
@@ -42,7 +42,11 @@ export async function runExplainServiceCommand(
   options: ExplainCommandOptions,
 ): Promise<number> {
   const { troupeNamespace: installNamespace, output } = options
-  const present = await readCurrentObjects(options, installNamespace, listStatusCollections(installNamespace))
+  const present = await readObjectsFromClusterOrFiles(
+    options,
+    installNamespace,
+    listSpeakerStatusCollections(installNamespace),
+  )
   const keys = selectServices(present.objects.values(), name, options, present.namespace).map(getServiceKey)
   if (keys.length === 0) throw new UserError(`No LoadBalancer Service matches -l ${options.selector}.`)
   const all: FullExplanation[] = []

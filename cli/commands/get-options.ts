@@ -1,6 +1,6 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  addInstallationOptions,
+  addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   createOutputOption,
   addServiceFilterOptions,
@@ -8,7 +8,7 @@ import {
 
 /** Adds `troupe get`. */
 export function addGetCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addInstallationOptions(program.command("get <type> [name]")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("get <type> [name]")))
     .description("List services, pools, peers or nodes")
     .addOption(createLoadBalancerClassOption())
     .option("--no-headers", "Omit the header line")

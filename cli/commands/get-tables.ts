@@ -1,4 +1,4 @@
-import type { ResourceType } from "../../admin/connect/target.ts"
+import type { CliResourceType } from "../../admin/connect/target.ts"
 import type { BgpSessionViewModel, ClusterViewModel } from "../../ui/model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "../../ui/terminal/service-text.ts"
 
@@ -112,7 +112,7 @@ const formatSessionsUp = (sessions: readonly BgpSessionViewModel[]): string =>
   `${sessions.filter(({ up }) => up).length}/${sessions.length}`
 
 /** The functions that build the table rows of `troupe get`, by resource type. */
-export const tableBuildersByResourceType: Readonly<Record<ResourceType, Listing>> = {
+export const tableBuildersByResourceType: Readonly<Record<CliResourceType, Listing>> = {
   service: listServices,
   pool: listPools,
   peer: listPeers,

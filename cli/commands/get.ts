@@ -1,17 +1,21 @@
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import { fetchServices, type ServiceFilterOptions, createServiceFilter } from "../../admin/connect/select-services.ts"
-import { parseResourceArgument, type ResourceType, createUnknownResourceTypeError } from "../../admin/connect/target.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import {
+  parseResourceArgument,
+  type CliResourceType,
+  createUnknownResourceTypeError,
+} from "../../admin/connect/target.ts"
+import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
 import { createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import { formatTable } from "../../admin/table.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { printError, print } from "../../common/output.ts"
 import { UserError } from "../../common/user-error.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   nodeCollection,
   podCollection,
   serviceCollection,
@@ -20,19 +24,19 @@ import {
 import { configurationCollections } from "../../kubernetes/client/facts/configuration.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { buildViewModel } from "../../ui/model/build-view-model.ts"
+import { buildClusterViewModel } from "../../ui/model/build-view-model.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { tableBuildersByResourceType } from "./get-tables.ts"
 
-export interface GetCommandOptions extends ClusterOptions, ServiceFilterOptions {
+export interface GetCommandOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly headers: boolean
   readonly output: OutputFormat
 }
 
-const types: readonly ResourceType[] = ["service", "pool", "peer", "node"]
+const types: readonly CliResourceType[] = ["service", "pool", "peer", "node"]
 
 /**
  * Runs `troupe get` and returns the exit code.
@@ -44,7 +48,7 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
   const isQualified = name !== undefined && (name.includes("/") || parseIp(name) !== undefined)
   if (named === undefined && !isQualified) throw createUnknownResourceTypeError(name ?? "", types)
   const type = named ?? "service"
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     const spansNamespaces = options.allNamespaces === true || isQualified
     const scope = spansNamespaces
       ? options
@@ -59,7 +63,10 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
       answering: new Map(),
       subnets: new Map(),
     }
-    const model = buildViewModel(createKubernetesObjectMap(objects, installNamespace), { ...context, readErrors })
+    const model = buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
+      ...context,
+      readErrors,
+    })
     const rows = tableBuildersByResourceType[type](
       model,
       (...kinds) => !kinds.some((kind) => readErrors.has(kind)),
@@ -104,7 +111,7 @@ export function runGetCommand(words: readonly string[], options: GetCommandOptio
  */
 async function read(
   cluster: ApiServerClient,
-  type: ResourceType,
+  type: CliResourceType,
   name: string | undefined,
   options: GetCommandOptions,
 ) {
@@ -113,7 +120,7 @@ async function read(
   const statuses = [
     podCollection(installNamespace, ""),
     silentNodeReportCollection(installNamespace),
-    ...listStatusCollections(installNamespace),
+    ...listSpeakerStatusCollections(installNamespace),
   ]
   const related = {
     service: statuses,
@@ -122,8 +129,8 @@ async function read(
     node: [serviceCollection, ...statuses],
   }[type]
   const readErrors = new Map<string, string>()
-  async function listOne(collection: ResourceCollection): Promise<readonly JsonObject[]> {
-    const listed = await listCollection(cluster, collection)
+  async function listOne(collection: ApiResourceCollection): Promise<readonly JsonObject[]> {
+    const listed = await listApiCollection(cluster, collection)
     if ("objects" in listed) return listed.objects
     const error = `cannot list ${listed.resource}: ${listed.failure}`
     if (!related.includes(collection)) throw new UserError(error)

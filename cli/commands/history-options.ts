@@ -4,7 +4,7 @@ import {
   addDaemonSelectionOptions,
   createOutputOption,
   addServiceFilterOptions,
-  daemonSelectionHelp,
+  daemonSelectionHelpText,
 } from "../connect-options.ts"
 
 /** Adds `troupe history` and `troupe history replay`. */
@@ -20,7 +20,7 @@ TARGET is an address, a Service (web, svc/web, shop/web), a node or a BGPPeer. W
 Without a target, -n and -l select among the Services that exist now.
 
 Merges the histories of all daemons. Each keeps 10,000 entries by default, and loses them when its Pod is deleted.
-${daemonSelectionHelp}
+${daemonSelectionHelpText}
 
 Exit code: 0 every daemon responded; 1 a daemon did not.`)
     .action(async (words: string[], options) =>

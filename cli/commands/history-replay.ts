@@ -1,4 +1,8 @@
-import { type ReplayDifference, type ReplayResult, replayDecisions } from "../../actors/history/replay.ts"
+import {
+  type DecisionReplayDifference,
+  type DecisionReplayResult,
+  replayDecisions,
+} from "../../actors/history/replay.ts"
 import { describeHistoryEntry } from "../../actors/history/describe.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
@@ -26,7 +30,8 @@ export async function runHistoryReplayCommand(files: readonly string[], options:
   const differences = replays
     .flatMap(({ by, nodeName = by, differences: own }) => own.map((difference) => ({ by: nodeName, ...difference })))
     .toSorted((a, b) => a.was.atMs - b.was.atMs)
-  const count = (select: (replay: ReplayResult) => number) => replays.reduce((sum, replay) => sum + select(replay), 0)
+  const count = (select: (replay: DecisionReplayResult) => number) =>
+    replays.reduce((sum, replay) => sum + select(replay), 0)
   const [same, unknown] = [count((replay) => replay.same), count((replay) => replay.unknown)]
   if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, { same, unknown, differences })
   else {
@@ -49,7 +54,7 @@ async function fetchRecordings(options: ReplayOptions) {
   })
 }
 
-function replayRecording({ name, entries }: HistoryRecording): ReplayResult {
+function replayRecording({ name, entries }: HistoryRecording): DecisionReplayResult {
   try {
     return replayDecisions(entries)
   } catch (thrown) {
@@ -61,12 +66,12 @@ function replayRecording({ name, entries }: HistoryRecording): ReplayResult {
   }
 }
 
-const formatDifference = ({ by, was, now }: ReplayDifference & { readonly by: string }) => [
+const formatDifference = ({ by, was, now }: DecisionReplayDifference & { readonly by: string }) => [
   [formatLocalTime(was.atMs), by, "then", describeHistoryEntry(was)],
   ["", "", "now", describeNow(now)],
 ]
 
-function describeNow(now: ReplayDifference["now"]): string {
+function describeNow(now: DecisionReplayDifference["now"]): string {
   if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"

@@ -4,20 +4,20 @@ import { parseIp } from "../../protocols/ip.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import {
-  listNameAndServiceAddresses,
+  listHistorySearchTerms,
   fetchDaemonHistories,
   type DaemonHistories,
   filterHistoryByService,
 } from "../../admin/history.ts"
 import { followHistoryEntries } from "../history/follow.ts"
-import { describeHistoricalState, formatHistoryEntries } from "../history/text.ts"
+import { describePastAnnouncements, formatHistoryEntries } from "../history/text.ts"
 import { parseTimeMs, parseSinceMs, formatLocalTime } from "../history/time.ts"
 import { printError, print } from "../../common/output.ts"
 import { type Daemon, type DaemonSelectionOptions, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYamlStreamItem, printJsonOrYaml } from "../output.ts"
-import { withCluster } from "../../admin/connect/cluster.ts"
-import type { ResourceArgument } from "../../admin/connect/target.ts"
+import { withClusterClient } from "../../admin/connect/cluster.ts"
+import type { CliResourceArgument } from "../../admin/connect/target.ts"
 import { fetchServices, type ServiceFilterOptions, getServiceKey } from "../../admin/connect/select-services.ts"
 import { parseServiceName } from "../../admin/connect/service-name.ts"
 
@@ -32,7 +32,7 @@ export interface HistoryCommandOptions extends DaemonSelectionOptions, ServiceFi
  * Runs `troupe history` and returns the exit code.
  * @throws {UserError} if a flag is invalid, or no daemon is found.
  */
-export async function runHistoryCommand(target: ResourceArgument, options: HistoryCommandOptions): Promise<number> {
+export async function runHistoryCommand(target: CliResourceArgument, options: HistoryCommandOptions): Promise<number> {
   if (options.at !== undefined && options.follow === true) throw new UserError("--at cannot be combined with --follow.")
   const atMs = options.at === undefined ? undefined : parseTimeMs("--at", options.at)
   const fromMs = parseSinceMs(options.since, Date.now())
@@ -60,7 +60,7 @@ export async function runHistoryCommand(target: ResourceArgument, options: Histo
 
 /** Returns the Services, addresses, nodes or BGPPeers by which to filter the history. An empty list selects all entries. */
 async function resolveSubjects(
-  { type = "service", name }: ResourceArgument,
+  { type = "service", name }: CliResourceArgument,
   options: HistoryCommandOptions,
 ): Promise<readonly string[]> {
   const { namespace, selector } = options
@@ -69,7 +69,7 @@ async function resolveSubjects(
     return [parseIp(name) ?? (isScoped ? parseServiceName(name, namespace)(namespace) : name)]
   }
   if (namespace === undefined && selector === undefined) return []
-  const services = await withCluster(options, (cluster) => fetchServices(cluster, name, options))
+  const services = await withClusterClient(options, (cluster) => fetchServices(cluster, name, options))
   if (services.length === 0) throw new UserError("No LoadBalancer Service matches -n and -l.")
   return services.map(getServiceKey)
 }
@@ -87,7 +87,7 @@ async function queryHistories(
 ): Promise<QueryResult> {
   const first = await fetchDaemonHistories(daemons, { subjects, ...since })
   const entries = mergeHistories(first.responses)
-  const more = [...new Set(subjects.flatMap((name) => listNameAndServiceAddresses(name, entries)))]
+  const more = [...new Set(subjects.flatMap((name) => listHistorySearchTerms(name, entries)))]
   if (more.length === subjects.length) return { ...first, entries, subjects }
   const second = await fetchDaemonHistories(daemons, { subjects: more, ...since })
   const all = mergeHistories(second.responses)
@@ -108,5 +108,5 @@ function printHistoricalState(
       `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
   if (isStructuredOutput(output)) printJsonOrYaml(output, { ...state, addresses: Object.fromEntries(state.addresses) })
-  else print(describeHistoricalState(state))
+  else print(describePastAnnouncements(state))
 }

@@ -1,9 +1,9 @@
 import pkg from "../../package.json" with { type: "json" }
 import {
-  type ResourceCollection,
+  type ApiResourceCollection,
   configMapCollection,
   metallbCollection,
-  defineCollection,
+  defineApiCollection,
   crdCollection,
   daemonSetCollection,
   deploymentCollection,
@@ -12,16 +12,20 @@ import type { JsonObject } from "../../kubernetes/client/json.ts"
 import { listSupportArchiveCollections } from "../collect/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollection } from "../../admin/manifests/cluster.ts"
+import { listApiCollection } from "../../admin/manifests/cluster.ts"
 import { type MigrationCheckResult, checkMigration } from "../migrate/check.ts"
-import { type MigrationImpact, migrationImpacts, formatFindingSection } from "../migrate/finding.ts"
+import {
+  type MigrationImpactCategory,
+  migrationImpactCategories,
+  formatMigrationFindingSection,
+} from "../migrate/finding.ts"
 import { detectInstallation } from "../migrate/installed.ts"
 import { print } from "../../common/output.ts"
-import { type ClusterOptions, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, withClusterClient } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 
-export interface MigrateCheckOptions extends ClusterOptions {
+export interface MigrateCheckOptions extends ClusterSelectionOptions {
   readonly troupeNamespace: string
   readonly output: OutputFormat
 }
@@ -31,10 +35,10 @@ export interface MigrateCheckOptions extends ClusterOptions {
  * @throws {UserError} if the cluster cannot be read.
  */
 export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<number> {
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     const objects: JsonObject[] = []
-    const read = async (collections: readonly ResourceCollection[]) => {
-      for (const found of await Promise.all(collections.map((collection) => listCollection(cluster, collection))))
+    const read = async (collections: readonly ApiResourceCollection[]) => {
+      for (const found of await Promise.all(collections.map((collection) => listApiCollection(cluster, collection))))
         if ("failure" in found) throw new UserError(`cannot list ${found.resource}: ${found.failure}`)
         else objects.push(...found.objects)
     }
@@ -50,10 +54,10 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
     await read(listSupportArchiveCollections(namespace).filter(({ kind }) => !known.has(kind)))
     const unreadable: string[] = []
     for (const optional of [
-      defineCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
+      defineApiCollection("monitoring.coreos.com/v1", "prometheusrules", "PrometheusRule"),
       metallbCollection(namespace, "addresspools", "AddressPool"),
     ]) {
-      const found = await listCollection(cluster, optional)
+      const found = await listApiCollection(cluster, optional)
       if ("failure" in found) unreadable.push(`Cannot list ${found.resource}: ${found.failure}`)
       else objects.push(...found.objects)
     }
@@ -64,7 +68,7 @@ export function runMigrateCheckCommand(options: MigrateCheckOptions): Promise<nu
   })
 }
 
-const titles: Readonly<Record<MigrationImpact, string>> = {
+const titles: Readonly<Record<MigrationImpactCategory, string>> = {
   first: "DO THIS FIRST",
   lost: "LOST",
   ignored: "IGNORED",
@@ -78,7 +82,9 @@ export function describeMigrationCheck({ installed, findings, ready, next }: Mig
   const byImpact = Object.groupBy(findings, ({ impact }) => impact)
   return [
     describeInstallation(installed),
-    ...migrationImpacts.flatMap((impact) => formatFindingSection(titles[impact], byImpact[impact] ?? [])),
+    ...migrationImpactCategories.flatMap((impact) =>
+      formatMigrationFindingSection(titles[impact], byImpact[impact] ?? []),
+    ),
     "",
     ready ? "Nothing was changed. Next step:" : "Nothing was changed. After you have resolved the findings above:",
     next.replace(/^/gm, "  "),

@@ -4,7 +4,7 @@ import { exitCode } from "../../common/exit-code.ts"
 import { readManifestSources } from "../../admin/manifests/sources.ts"
 import { printError, writeOutputFile } from "../../common/output.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { migrateConfigMap } from "../migrate/configmap.ts"
+import { convertLegacyConfigMap } from "../migrate/configmap.ts"
 
 export interface MigrateConfigMapOptions {
   readonly filename: string
@@ -18,7 +18,7 @@ export interface MigrateConfigMapOptions {
  */
 export async function runMigrateConfigMapCommand(options: MigrateConfigMapOptions): Promise<number> {
   const [source] = await readManifestSources([options.filename], false)
-  const migrated = migrateConfigMap(source?.text ?? "", options.onlyData ?? false)
+  const migrated = convertLegacyConfigMap(source?.text ?? "", options.onlyData ?? false)
   if (!migrated.ok) throw new UserError(`failed to generate resources: ${migrated.error}`)
   for (const change of migrated.value.changes) printError(change)
   for (const key of migrated.value.unknown) printError(`warning: ${key} is an unknown key and was omitted`)

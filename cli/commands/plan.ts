@@ -1,4 +1,4 @@
-import type { ResourceCollection } from "../../kubernetes/client/collections.ts"
+import type { ApiResourceCollection } from "../../kubernetes/client/collections.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
@@ -12,14 +12,14 @@ import { loadManifests, readManifestSources } from "../../admin/manifests/source
 import { print } from "../../common/output.ts"
 import type { PlannedBgpRoute } from "../../admin/planning/announcement-change.ts"
 import { planManifestChanges, type ManifestChangePlan, type PlannedServiceChange } from "../../admin/planning/plan.ts"
-import type { ClusterOptions } from "../../admin/connect/cluster.ts"
+import type { ClusterSelectionOptions } from "../../admin/connect/cluster.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import { defaultTroupeNamespace, findTroupeNamespace } from "../../admin/connect/troupe-namespace.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 
 /** Options that say where to read objects from: a cluster, or the files given with `--state`. */
-export interface ClusterOrFilesOptions extends ClusterOptions {
+export interface ClusterOrFilesOptions extends ClusterSelectionOptions {
   readonly state?: readonly string[]
 }
 
@@ -52,7 +52,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
     (state ? (inferInstallNamespace(state) ?? fileNamespace) : await findTroupeNamespace(options, fileNamespace))
   const { objects, warnings, namespace } = state
     ? toCurrentObjects(state, installNamespace)
-    : await readCurrentObjects(options, installNamespace)
+    : await readObjectsFromClusterOrFiles(options, installNamespace)
   const loadBalancerClass = options.lbClass ?? findLoadBalancerClass(objects.values(), installNamespace)
   const result = planManifestChanges(
     objects,
@@ -90,10 +90,10 @@ const toCurrentObjects = (objects: readonly JsonObject[], installNamespace: stri
 })
 
 /** Reads the current Kubernetes objects from the cluster, or from the files given with --state. */
-export async function readCurrentObjects(
+export async function readObjectsFromClusterOrFiles(
   options: ClusterOrFilesOptions,
   installNamespace: string,
-  extraCollections: readonly ResourceCollection[] = [],
+  extraCollections: readonly ApiResourceCollection[] = [],
 ): Promise<CurrentClusterObjects> {
   const { state } = options
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)

@@ -5,15 +5,15 @@ import { bgpModes } from "../../config/modes.ts"
 import type { TroupeCommand } from "../command.ts"
 import {
   clusterSelectionFlags,
-  addClusterOptions,
+  addClusterSelectionOptions,
   addIgnoredNamespaceOptions,
-  serviceNamingHelp,
-  addInstallationOptions,
+  serviceArgumentHelpText,
+  addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   createOutputOption,
   addServiceFilterOptions,
   createTroupeNamespaceOption,
-  clusterSelectionHelp,
+  clusterSelectionHelpText,
 } from "../connect-options.ts"
 
 const createFilesOption = (description: string) => new Option("-f, --filename <path...>", description)
@@ -24,9 +24,9 @@ const createStateOption = () =>
   )
 
 /** Adds `troupe config check`, `troupe plan`, `troupe explain` and `troupe migrate`. */
-export function addPlanningCommands(program: TroupeCommand, exit: (code: number) => void): void {
+export function addDryRunCommands(program: TroupeCommand, exit: (code: number) => void): void {
   const config = program.command("config").description("Validate the configuration")
-  addIgnoredNamespaceOptions(addClusterOptions(config.command("check")))
+  addIgnoredNamespaceOptions(addClusterSelectionOptions(config.command("check")))
     .description("Validate manifests or the resources in a cluster")
     .addOption(createFilesOption("Files, directories, or - (default: the cluster's resources)"))
     .addOption(createRecursiveOption())
@@ -43,7 +43,7 @@ for a cluster that runs both).
 Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable or has nothing to check.`)
     .action(async (options) => exit(await (await import("./config-check.ts")).runConfigCheckCommand(options)))
 
-  addClusterOptions(program.command("plan"))
+  addClusterSelectionOptions(program.command("plan"))
     .description("Show how applying manifests would change each Service")
     .addOption(createFilesOption("Files, directories, or -").makeOptionMandatory())
     .addOption(createRecursiveOption())
@@ -53,7 +53,7 @@ Exit code: 0 valid, possibly with warnings; 2 invalid; 1 the input is unreadable
     .addOption(createLoadBalancerClassOption())
     .option("--exit-code", "Also exit with code 2 if the manifests would change a Service")
     .addOption(createOutputOption())
-    .notes(`${clusterSelectionHelp}
+    .notes(`${clusterSelectionHelpText}
 
 Simulates kubectl apply, one object at a time in file order, and changes nothing. The plan says so if applying all objects at
 once would give another result.
@@ -62,18 +62,18 @@ Exit code: 0 the plan is complete; 2 the configuration is invalid or, with --exi
 could not be read.`)
     .action(async (options) => exit(await (await import("./plan.ts")).runPlanCommand(options)))
 
-  addServiceFilterOptions(addInstallationOptions(program.command("explain [target...]")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("explain [target...]")))
     .description("Explain a Service's address and nodes, or a node's liveness")
     .addOption(createStateOption())
     .addOption(createLoadBalancerClassOption())
     .option("--socket <path...>", "Also query the speakers at these debug sockets")
     .addOption(createOutputOption())
-    .notes(`${serviceNamingHelp}
+    .notes(`${serviceArgumentHelpText}
 The explanation is computed from the cluster's objects with the daemons' own rules. Nodes with a speaker Pod count as alive,
 or all nodes if there is no such Pod. In a lab, the speakers are queried too.
 
 troupe explain node NAME shows whether the controller considers the node dead, and why.
-${clusterSelectionHelp}
+${clusterSelectionHelpText}
 
 Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pending or not announced, or the node is dead;
 1 the target was not found, or the cluster could not be read.`)
@@ -94,7 +94,7 @@ Exit code: 0 the Service is announced, or the node is alive; 2 the Service is pe
     })
 
   const migrate = program.command("migrate").description("Prepare a migration from MetalLB")
-  addIgnoredNamespaceOptions(addInstallationOptions(migrate.command("check")))
+  addIgnoredNamespaceOptions(addClusterAndNamespaceOptions(migrate.command("check")))
     .description("Show what changes when Troupe replaces the installed MetalLB")
     .addOption(createOutputOption())
     .notes(`

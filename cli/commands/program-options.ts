@@ -3,7 +3,7 @@ import {
   addIgnoredNamespaceOptions,
   addDaemonSelectionOptions,
   createOutputOption,
-  daemonSelectionHelp,
+  daemonSelectionHelpText,
 } from "../connect-options.ts"
 
 /** Adds `troupe version` and `troupe completion`. */
@@ -12,7 +12,7 @@ export function addVersionAndCompletionCommands(program: TroupeCommand, exit: (c
     .description("Show the versions of this command and the daemons")
     .option("--client", "Show only the client version, without contacting the daemons")
     .addOption(createOutputOption())
-    .notes(`${daemonSelectionHelp}
+    .notes(`${daemonSelectionHelpText}
 
 Exit code: 0 the versions match; 2 they differ; 1 a daemon did not respond.`)
     .action(async (options) => exit(await (await import("./version.ts")).runVersionCommand(options)))

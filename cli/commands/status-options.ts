@@ -5,7 +5,7 @@ import {
   addDaemonSelectionOptions,
   createOutputOption,
   addWaitOptions,
-  daemonSelectionHelp,
+  daemonSelectionHelpText,
 } from "../connect-options.ts"
 
 const codes = `
@@ -18,11 +18,11 @@ export function addStatusCommands(program: TroupeCommand, exit: (code: number) =
 
   const status = addIgnoredNamespaceOptions(addCommonOptions(program.command("status")))
     .description("Show the health of the installation")
-    .notes(`${daemonSelectionHelp}
+    .notes(`${daemonSelectionHelpText}
 ${codes}`)
     .action(async (options) => exit(await (await import("./status.ts")).runStatusCommand(options)))
   addCommonOptions(status.command("layer2").description("Show the announcing and standby nodes of each address"))
-    .notes(`${daemonSelectionHelp}
+    .notes(`${daemonSelectionHelpText}
 ${codes}`)
     .action(async (_: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).runStatusLayer2Command(command.optsWithGlobals())),
@@ -35,7 +35,7 @@ ${codes}`)
         "address",
       ]),
     )
-    .notes(`${daemonSelectionHelp}
+    .notes(`${daemonSelectionHelpText}
 ${codes}`)
     .action(async (peer: string | undefined, _: unknown, command: TroupeCommand) =>
       exit(await (await import("./status.ts")).runStatusBgpCommand(peer, command.optsWithGlobals())),

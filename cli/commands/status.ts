@@ -3,10 +3,10 @@ import { bgpSessionStateCollection } from "../../kubernetes/client/collections.t
 import { UserError } from "../../common/user-error.ts"
 import { fetchBgpRoutes } from "../../admin/connect/debug-client.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { listCollectionOrThrow } from "../../admin/manifests/cluster.ts"
+import { listApiCollectionOrThrow } from "../../admin/manifests/cluster.ts"
 import { printError, print } from "../../common/output.ts"
-import { selectCluster, withCluster } from "../../admin/connect/cluster.ts"
-import { type DaemonSelectionOptions, selectsAllDaemons, withSelectedDaemons } from "../../admin/connect/daemons.ts"
+import { selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
+import { type DaemonSelectionOptions, areAllDaemonsSelected, withSelectedDaemons } from "../../admin/connect/daemons.ts"
 import { isStructuredOutput, printJsonOrYaml } from "../output.ts"
 import type { OutputFormat } from "../connect-options.ts"
 import {
@@ -17,7 +17,7 @@ import {
 } from "../../admin/status/bgp.ts"
 import { describeLayer2Status, describeSpeakerStatus } from "../../admin/status/layer2.ts"
 import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reasons.ts"
-import { formatSpeakerTable, describeCheckSummary } from "../../admin/status/speakers.ts"
+import { formatSpeakerTable, describeHealthCheckSummary } from "../../admin/status/speakers.ts"
 import {
   describeBgpSessionStates,
   isBgpSessionEstablished,
@@ -27,16 +27,16 @@ import { gatherClusterState } from "../../admin/diagnose/gather.ts"
 import { checkSpeakerHealth } from "../../admin/status/checks.ts"
 import { checkClusterHealth } from "../../admin/status/cluster.ts"
 import { readSpeakerStatuses, type SpeakerStatuses } from "../../admin/status/read.ts"
-import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
-import { repeatUntilOk, type WaitOptions } from "../waiting.ts"
+import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
+import { repeatUntilOk, type WaitFlagOptions } from "../waiting.ts"
 
-export interface StatusCommandOptions extends DaemonSelectionOptions, WaitOptions {
+export interface StatusCommandOptions extends DaemonSelectionOptions, WaitFlagOptions {
   readonly output: OutputFormat
 }
 
 interface Report {
   readonly statuses: readonly SpeakerStatus[]
-  readonly checks: readonly CheckOutcome[]
+  readonly checks: readonly DiagnosticCheckOutcome[]
   /** A description of what was checked, for the summary line. */
   readonly scope: string
 }
@@ -74,7 +74,7 @@ const readSpeakerReport = (options: StatusCommandOptions): Promise<Report> =>
 async function readClusterReport(options: StatusCommandOptions): Promise<Report> {
   const selection = await selectCluster(options)
   try {
-    const gathered = await withCluster(options, (cluster) =>
+    const gathered = await withClusterClient(options, (cluster) =>
       gatherClusterState(cluster, selection, { installNamespace: options.troupeNamespace ?? "metallb-system" }),
     )
     if (gathered.speakers.length === 0) throw new UserError(gathered.unreachable ?? "No speaker found.")
@@ -95,7 +95,7 @@ async function waitUntilHealthy(
 ): Promise<void> {
   async function isHealthy(): Promise<boolean> {
     try {
-      return summarizeChecks((await read(options)).checks).state === "works"
+      return summarizeDiagnosticChecks((await read(options)).checks).state === "works"
     } catch (thrown) {
       if (thrown instanceof UserError) return false
       throw thrown
@@ -109,20 +109,20 @@ async function waitUntilHealthy(
  * @throws {UserError} if no speaker responds.
  */
 export async function runStatusCommand(options: StatusCommandOptions): Promise<number> {
-  const read = (await selectsAllDaemons(options)) ? readClusterReport : readSpeakerReport
+  const read = (await areAllDaemonsSelected(options)) ? readClusterReport : readSpeakerReport
   await waitUntilHealthy(options, read)
   const { statuses, checks, scope } = await read(options)
-  const summary = summarizeChecks(checks)
+  const summary = summarizeDiagnosticChecks(checks)
   if (isStructuredOutput(options.output)) {
     const withoutServices = statuses.map((status) => ({ ...status, services: [] }))
     printJsonOrYaml(options.output, withoutServices)
-    if (summary.state !== "works") printError(describeCheckSummary(summary, scope))
+    if (summary.state !== "works") printError(describeHealthCheckSummary(summary, scope))
   } else {
     const details =
       statuses.length > 1 && options.output !== "wide"
         ? [formatSpeakerTable(statuses)]
         : statuses.map(describeSpeakerStatus)
-    print([describeCheckSummary(summary, scope), ...details].join("\n\n"))
+    print([describeHealthCheckSummary(summary, scope), ...details].join("\n\n"))
   }
   return summary.exitCode
 }
@@ -130,14 +130,16 @@ export async function runStatusCommand(options: StatusCommandOptions): Promise<n
 /** Runs a subcommand of `troupe status`. `show` prints the speakers' statuses, and returns the results of its health checks. */
 async function showSpeakers(
   options: StatusCommandOptions,
-  show: (answers: SpeakerStatuses["answers"]) => Promise<readonly CheckOutcome[]> | readonly CheckOutcome[],
+  show: (
+    answers: SpeakerStatuses["answers"],
+  ) => Promise<readonly DiagnosticCheckOutcome[]> | readonly DiagnosticCheckOutcome[],
   query?: SpeakerStatusQuery,
 ): Promise<number> {
   await waitUntilHealthy(options, readSpeakerReport)
   return withSpeakers(
     options,
     async (answers, errors) => {
-      const summary = summarizeChecks([...(await show(answers)), ...checkSpeakerHealth([], errors)])
+      const summary = summarizeDiagnosticChecks([...(await show(answers)), ...checkSpeakerHealth([], errors)])
       for (const message of [...summary.failed, ...summary.unknown]) printError(`troupe: ${message}`)
       return summary.exitCode
     },
@@ -222,8 +224,8 @@ function printSessionStates(peer: string | undefined, options: StatusBgpOptions)
   const { troupeNamespace: namespace, node } = options
   if (options.routes === true)
     throw new UserError("--routes cannot be combined with --objects, because only the speakers know the routes")
-  return withCluster(options, async (cluster) => {
-    const states = (await listCollectionOrThrow(cluster, bgpSessionStateCollection(namespace)))
+  return withClusterClient(options, async (cluster) => {
+    const states = (await listApiCollectionOrThrow(cluster, bgpSessionStateCollection(namespace)))
       .map(parseBgpSessionState)
       .filter((state) => (peer ?? state.peerName) === state.peerName && (node ?? state.node) === state.node)
     if (peer !== undefined && states.length === 0)

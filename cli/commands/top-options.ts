@@ -1,17 +1,17 @@
 import type { TroupeCommand } from "../command.ts"
 import {
-  addInstallationOptions,
+  addClusterAndNamespaceOptions,
   createLoadBalancerClassOption,
   addServiceFilterOptions,
-  clusterSelectionHelp,
+  clusterSelectionHelpText,
 } from "../connect-options.ts"
 
 /** Adds `troupe top`. */
 export function addTopCommand(program: TroupeCommand, exit: (code: number) => void): void {
-  addServiceFilterOptions(addInstallationOptions(program.command("top")))
+  addServiceFilterOptions(addClusterAndNamespaceOptions(program.command("top")))
     .description("Show problems, Services and events live in the terminal")
     .addOption(createLoadBalancerClassOption())
-    .notes(`${clusterSelectionHelp}
+    .notes(`${clusterSelectionHelpText}
 
 Shows the Services of all namespaces unless you use -n or -l. Press / to filter, p for problems only, ? for help, q to quit.
 

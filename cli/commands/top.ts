@@ -1,7 +1,7 @@
-import { runTopScreen, type TopCommandOptions } from "../../ui/terminal/run.ts"
+import { runTerminalUi, type TopCommandOptions } from "../../ui/terminal/run.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import { createStopSignal } from "../waiting.ts"
+import { createAbortSignalForShutdown } from "../waiting.ts"
 
 /**
  * Runs `troupe top` and returns the exit code.
@@ -10,6 +10,6 @@ import { createStopSignal } from "../waiting.ts"
 export async function runTopCommand(options: TopCommandOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY)
     throw new UserError("This command needs a terminal. In scripts, use `troupe get` or `troupe status`.")
-  await runTopScreen(options, createStopSignal())
+  await runTerminalUi(options, createAbortSignalForShutdown())
   return exitCode.ok
 }

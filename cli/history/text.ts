@@ -11,7 +11,7 @@ export const formatHistoryEntries = (entries: readonly HistoryEntryWithSource[])
   )
 
 /** Formats which nodes announced each address, and which BGP sessions had failed, at one time in the past. */
-export function describeHistoricalState({ addresses, sessions }: HistoricalAnnouncementState): string {
+export function describePastAnnouncements({ addresses, sessions }: HistoricalAnnouncementState): string {
   const rows = [...addresses].flatMap(([ip, { services, layer2, bgp }]) =>
     services.length === 0 && layer2 === undefined && bgp.length === 0
       ? []

@@ -4,14 +4,14 @@ import type { BGPPeerSpec } from "../../config/facts.ts"
 import { excludeFromLoadBalancersLabel } from "../../decisions/announcement/node-eligibility.ts"
 import type { ServiceAnnouncers } from "../../diagnosis/input.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { type MigrationImpact, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, isInstallationOlderThan } from "./installed.ts"
+import { type MigrationImpactCategory, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { DaemonFlagsAndEnv } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
-/** The installed MetalLB and the cluster's objects, which `checkBehaviorChanges` examines. */
-export interface BehaviorChangeCheckInput {
-  readonly installed: DetectedInstallation
+/** The installed MetalLB and the cluster's objects, which `checkMigrationBehaviorChanges` examines. */
+export interface MigrationBehaviorCheckInput {
+  readonly installed: MetallbOrTroupeInstallation
   readonly objects: readonly JsonObject[]
   readonly facts: ClusterFacts
   readonly speaker: WorkloadToMigrate
@@ -25,7 +25,7 @@ export interface BehaviorChangeCheckInput {
  */
 interface BehaviorChange {
   readonly isApplicable: boolean
-  readonly impact: MigrationImpact
+  readonly impact: MigrationImpactCategory
   readonly kind: string
   /** The names of the objects that behave differently after the migration. */
   readonly names: readonly string[]
@@ -33,7 +33,7 @@ interface BehaviorChange {
 }
 
 /** Lists the changes of behavior that affect objects of this cluster, and the Services that lose their announcement. */
-export function* checkBehaviorChanges(input: BehaviorChangeCheckInput): Iterable<MigrationFinding> {
+export function* checkMigrationBehaviorChanges(input: MigrationBehaviorCheckInput): Iterable<MigrationFinding> {
   const { installed, speaker } = input
   if (!isInstallationOlderThan(installed, "0.17.0") || isInstallationOlderThan(installed, "0.13.0"))
     yield createMigrationFinding(
@@ -57,7 +57,7 @@ const ignoresExcludeLabel = (settings: DaemonFlagsAndEnv): boolean =>
 
 /** Returns the Services that at least one node announces with these settings. */
 function predictAnnouncedServices(
-  { facts, installed }: BehaviorChangeCheckInput,
+  { facts, installed }: MigrationBehaviorCheckInput,
   settings: DaemonFlagsAndEnv,
   ignoresLabel: boolean,
 ): ReadonlyMap<string, ServiceAnnouncers> {
@@ -78,7 +78,7 @@ function predictAnnouncedServices(
 }
 
 function listBehaviorChanges(
-  input: BehaviorChangeCheckInput,
+  input: MigrationBehaviorCheckInput,
   announcedBefore: ReadonlyMap<string, ServiceAnnouncers>,
   startsExcluding: boolean,
 ): readonly BehaviorChange[] {

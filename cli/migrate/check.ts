@@ -3,18 +3,18 @@ import { type JsonObject, getObjectAt, asStringMap, asString } from "../../kuber
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type ObjectWithFileLocation, checkManifests } from "../../admin/manifests/check.ts"
 import {
-  getObjectId,
-  formatObjectId,
+  getKubernetesObjectId,
+  formatKubernetesObjectId,
   isMetalLBResource,
   createKubernetesObjectMap,
 } from "../../admin/manifests/objects.ts"
 import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { migrationImpacts, createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, detectInstallation } from "./installed.ts"
+import { migrationImpactCategories, createMigrationFinding, type MigrationFinding } from "./finding.ts"
+import { type MetallbOrTroupeInstallation, detectInstallation } from "./installed.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { checkBehaviorChanges } from "./behavior.ts"
+import { checkMigrationBehaviorChanges } from "./behavior.ts"
 import { checkHelmUpgradeDeletions } from "./deletions.ts"
-import { checkPrometheusRules, checkScrapeConfiguration } from "./monitoring.ts"
+import { checkAlertRulesForLostMetrics, checkPrometheusScrapeChanges } from "./monitoring.ts"
 import {
   checkResourceLimits,
   checkLostPodSpecFields,
@@ -28,7 +28,7 @@ import { checkHelmValues } from "./values.ts"
 /** The result of `troupe migrate check`. */
 export interface MigrationCheckResult {
   /** The installation that was found. Absent if neither MetalLB nor Troupe is installed. */
-  readonly installed?: DetectedInstallation
+  readonly installed?: MetallbOrTroupeInstallation
   readonly findings: readonly MigrationFinding[]
   /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
@@ -51,7 +51,7 @@ export function checkMigration(
   if (installed?.isTroupe) return { installed, findings: [], ready: true, next: "troupe status" }
   const release = typeof installed?.by === "object" ? findHelmRelease(objects, installed.by.release) : undefined
   const kept = findKeptFrr(release)
-  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkBehaviorChanges` reports these objects.
+  // Leave out the obsolete kind AddressPool, which Troupe does not read. `checkMigrationBehaviorChanges` reports these objects.
   const current = objects.filter(({ kind }) => kind !== "AddressPool")
   const found = [
     ...unreadable.map((failure) => createMigrationFinding("unknown", "Cluster", failure)),
@@ -61,7 +61,9 @@ export function checkMigration(
     ...checkConfiguration(current, installNamespace, kept ?? "native"),
     ...checkServices(current, installNamespace, installed?.loadBalancerClass ?? ""),
   ]
-  const findings = found.toSorted((a, b) => migrationImpacts.indexOf(a.impact) - migrationImpacts.indexOf(b.impact))
+  const findings = found.toSorted(
+    (a, b) => migrationImpactCategories.indexOf(a.impact) - migrationImpactCategories.indexOf(b.impact),
+  )
   const isReady = findings.every(({ impact }) => impact !== "first" && impact !== "lost")
   return omitUndefined({
     installed,
@@ -72,7 +74,7 @@ export function checkMigration(
 }
 
 function* checkInstallation(
-  installed: DetectedInstallation,
+  installed: MetallbOrTroupeInstallation,
   release: HelmRelease | undefined,
   objects: readonly JsonObject[],
 ): Iterable<MigrationFinding> {
@@ -97,11 +99,17 @@ function* checkInstallation(
     yield* checkDaemonSettingChanges(workload, release)
     if (release !== undefined || by === "manifests") yield* checkLostPodSpecFields(workload, release)
     yield* checkResourceLimits(workload, serviceCount, release)
-    yield* checkScrapeConfiguration(workload, installed, release)
+    yield* checkPrometheusScrapeChanges(workload, installed, release)
     if (workload.component === "speaker")
-      yield* checkBehaviorChanges({ installed, objects, facts, speaker: workload, usesBuiltInBgp: kept === undefined })
+      yield* checkMigrationBehaviorChanges({
+        installed,
+        objects,
+        facts,
+        speaker: workload,
+        usesBuiltInBgp: kept === undefined,
+      })
   }
-  yield* checkPrometheusRules(objects, release, kept === "frr-k8s")
+  yield* checkAlertRulesForLostMetrics(objects, release, kept === "frr-k8s")
   if (installed.bgp === "frr" && kept === undefined && release?.subchartPath.length)
     yield createMigrationFinding(
       "unknown",
@@ -111,7 +119,7 @@ function* checkInstallation(
   yield* checkBgpBackend(installed, kept)
 }
 
-function* checkBgpBackend({ bgp }: DetectedInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
+function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | undefined): Iterable<MigrationFinding> {
   if (kept === "frr-k8s") yield createMigrationFinding("same", "BGP backend", "Your own frr-k8s stays.")
   else if (kept === "frr")
     yield createMigrationFinding(
@@ -145,10 +153,10 @@ const frrGroup = "frrk8s.metallb.io"
 /** Reports custom FRR configuration that would lose its effect. */
 function* checkCustomFrr(
   objects: readonly JsonObject[],
-  installed: DetectedInstallation | undefined,
+  installed: MetallbOrTroupeInstallation | undefined,
 ): Iterable<MigrationFinding> {
   for (const object of objects) {
-    const { kind, namespace, name } = getObjectId(object, "")
+    const { kind, namespace, name } = getKubernetesObjectId(object, "")
     const extras = asString(getObjectAt(object, "data")["extras"]).trim()
     if (kind === "ConfigMap" && name === "bgpextras" && extras !== "")
       yield createMigrationFinding(
@@ -165,7 +173,7 @@ function* checkCustomFrr(
   for (const object of own)
     yield createMigrationFinding(
       "lost",
-      formatObjectId(getObjectId(object, "")),
+      formatKubernetesObjectId(getKubernetesObjectId(object, "")),
       "This object has no effect without frr-k8s. BGPPeer annotations can replace most FRR settings (docs/annotations.md).",
     )
   const isOfChart = typeof installed?.by === "object" || installed?.by === "chart"
@@ -234,7 +242,7 @@ function* checkServices(
 }
 
 function describeNextStep(
-  installed: DetectedInstallation | undefined,
+  installed: MetallbOrTroupeInstallation | undefined,
   release: HelmRelease | undefined,
   installNamespace: string,
   version: string,

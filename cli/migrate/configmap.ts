@@ -4,12 +4,17 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { validateMetallbResource } from "../../admin/manifests/check-object.ts"
 import { buildClusterFacts } from "../../admin/manifests/facts.ts"
-import { getObjectId, formatObjectId, toObjectKey, createKubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import {
+  getKubernetesObjectId,
+  formatKubernetesObjectId,
+  toKubernetesObjectKey,
+  createKubernetesObjectMap,
+} from "../../admin/manifests/objects.ts"
 import { LegacyNameSanitizer } from "./names.ts"
 import { LegacyConfigConversionError, LegacyConfigSection } from "./read.ts"
 import { convertLegacyConfigToResources } from "./resources.ts"
 
-export interface ConfigMapConversion {
+export interface LegacyConfigMapConversion {
   /** The generated custom resources, in the order in which they are printed. */
   readonly resources: readonly JsonObject[]
   /** Messages about renamed objects. */
@@ -22,7 +27,7 @@ export interface ConfigMapConversion {
  * Converts the legacy ConfigMap of MetalLB (before 0.13) to custom resources. Errors are worded as in MetalLB's converter. If
  * `isDataOnly` is true, `text` is only the ConfigMap's `data.config` value.
  */
-export function migrateConfigMap(text: string, isDataOnly: boolean): Result<ConfigMapConversion, string> {
+export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Result<LegacyConfigMapConversion, string> {
   try {
     const { config, namespace } = isDataOnly ? { config: text, namespace: "" } : findConfig(text)
     const installNamespace = namespace || "metallb-system"
@@ -39,11 +44,11 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
     const objects = createKubernetesObjectMap(resources, installNamespace)
     // Reject duplicate names, because `kubectl apply` would keep only the last.
     const duplicate = resources.find(
-      (resource) => objects.get(toObjectKey(getObjectId(resource, installNamespace))) !== resource,
+      (resource) => objects.get(toKubernetesObjectKey(getKubernetesObjectId(resource, installNamespace))) !== resource,
     )
     if (duplicate)
       return err(
-        `two entries would become ${formatObjectId(getObjectId(duplicate, installNamespace))}. Rename one of them.`,
+        `two entries would become ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
       )
     const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
     const [refused] = unreadable
@@ -53,7 +58,7 @@ export function migrateConfigMap(text: string, isDataOnly: boolean): Result<Conf
     // The legacy ConfigMap format allowed names that are not valid for Kubernetes objects.
     for (const resource of resources)
       for (const { text } of validateMetallbResource(resource).errors)
-        return err(`${formatObjectId(getObjectId(resource, installNamespace))}: ${text}`)
+        return err(`${formatKubernetesObjectId(getKubernetesObjectId(resource, installNamespace))}: ${text}`)
     return ok({ resources, changes: names.changes, unknown })
   } catch (thrown) {
     if (thrown instanceof LegacyConfigConversionError) return err(thrown.message)

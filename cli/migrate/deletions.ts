@@ -1,4 +1,4 @@
-import { getObjectId, formatObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
+import { getKubernetesObjectId, formatKubernetesObjectId, isMetalLBResource } from "../../admin/manifests/objects.ts"
 import { type JsonObject, getObjectAt } from "../../kubernetes/client/json.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
@@ -77,7 +77,7 @@ export function* checkHelmUpgradeDeletions(
 }
 
 function isReplaced({ template, object }: HelmRelease["objects"][number], { values }: HelmRelease): boolean {
-  const { kind, name } = getObjectId(object, "")
+  const { kind, name } = getKubernetesObjectId(object, "")
   if (kind === "CustomResourceDefinition")
     return (
       name.endsWith(".frrk8s.metallb.io") || customResourceDefinitions.some(({ metadata }) => metadata.name === name)
@@ -90,4 +90,5 @@ function isReplaced({ template, object }: HelmRelease["objects"][number], { valu
 const hasKeepPolicy = (object: JsonObject): boolean =>
   getObjectAt(object, "metadata", "annotations")["helm.sh/resource-policy"] === "keep"
 
-const describe = (object: JsonObject): string => formatObjectId({ ...getObjectId(object, ""), namespace: "" })
+const describe = (object: JsonObject): string =>
+  formatKubernetesObjectId({ ...getKubernetesObjectId(object, ""), namespace: "" })

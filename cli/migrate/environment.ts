@@ -1,12 +1,12 @@
 import { parse } from "yaml"
 import { isObject, type JsonObject, asArray, getObjectAt, asStringMap, asString } from "../../kubernetes/client/json.ts"
-import { formatObjectId, getObjectId } from "../../admin/manifests/objects.ts"
+import { formatKubernetesObjectId, getKubernetesObjectId } from "../../admin/manifests/objects.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
 
 /** Finds competing load balancers, and environments in which layer 2 mode cannot work. */
 export function* checkClusterEnvironment(objects: readonly JsonObject[]): Iterable<MigrationFinding> {
   const listKind = (kind: string) => objects.filter((object) => object["kind"] === kind)
-  const formatName = (object: JsonObject) => formatObjectId(getObjectId(object, ""))
+  const formatName = (object: JsonObject) => formatKubernetesObjectId(getKubernetesObjectId(object, ""))
 
   const klipper = listKind("DaemonSet").find(
     (daemonSet) =>

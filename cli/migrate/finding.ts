@@ -5,13 +5,13 @@ import { wrapText } from "../../admin/table.ts"
  * The categories of the results of `troupe migrate check`, in output order. `first` means that the user must act before
  * migrating. `unknown` means that the effect of the migration could not be determined.
  */
-export const migrationImpacts = ["first", "lost", "ignored", "different", "unknown", "same"] as const
+export const migrationImpactCategories = ["first", "lost", "ignored", "different", "unknown", "same"] as const
 /** How the migration from MetalLB affects an object or setting. `troupe migrate check` groups its results by this category. */
-export type MigrationImpact = (typeof migrationImpacts)[number]
+export type MigrationImpactCategory = (typeof migrationImpactCategories)[number]
 
 /** One result of `troupe migrate check` or `troupe check --pre`. */
 export interface MigrationFinding {
-  readonly impact: MigrationImpact
+  readonly impact: MigrationImpactCategory
   /**
    * The object or setting that the finding is about, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`.
    */
@@ -24,14 +24,14 @@ export interface MigrationFinding {
 
 /** Creates one result of `troupe migrate check` or `troupe check --pre`. `command` is an optional fix for the problem. */
 export const createMigrationFinding = (
-  impact: MigrationImpact,
+  impact: MigrationImpactCategory,
   subject: string,
   text: string,
   command?: string,
 ): MigrationFinding => omitUndefined({ impact, subject, text, command })
 
 /** Formats an empty line, the title and the findings, wrapped at 80 columns. Returns no lines if there are no findings. */
-export function formatFindingSection(title: string, findings: readonly MigrationFinding[]): readonly string[] {
+export function formatMigrationFindingSection(title: string, findings: readonly MigrationFinding[]): readonly string[] {
   const lines = findings.flatMap(({ subject, text, command }) => [
     ...wrapText(`${subject}: ${text}`, 80, "  ", "    "),
     ...(command === undefined ? [] : [`      ${command}`]),

@@ -1,21 +1,21 @@
-import { getObjectId, formatObjectId } from "../../admin/manifests/objects.ts"
+import { getKubernetesObjectId, formatKubernetesObjectId } from "../../admin/manifests/objects.ts"
 import { type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { createMigrationFinding, type MigrationFinding } from "./finding.ts"
-import { type DetectedInstallation, isInstallationOlderThan } from "./installed.ts"
+import { type MetallbOrTroupeInstallation, isInstallationOlderThan } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
-import { getSettingOrDefault } from "./settings.ts"
+import { getDaemonSettingOrDefault } from "./settings.ts"
 import type { WorkloadToMigrate } from "./workloads.ts"
 
 /** Compares the metrics endpoint and the scrape annotations of a daemon. */
-export function* checkScrapeConfiguration(
+export function* checkPrometheusScrapeChanges(
   workload: WorkloadToMigrate,
-  installed: DetectedInstallation,
+  installed: MetallbOrTroupeInstallation,
   release: HelmRelease | undefined,
 ): Iterable<MigrationFinding> {
   const { component, live, before, after } = workload
   const wasHttp = isInstallationOlderThan(installed, "0.16.0")
   const oldPort = before.get("--port") ?? (wasHttp ? "7472" : "9120")
-  const port = after && getSettingOrDefault(component, after, "--port")
+  const port = after && getDaemonSettingOrDefault(component, after, "--port")
   if (wasHttp)
     yield createMigrationFinding(
       "different",
@@ -59,7 +59,7 @@ const exportedMetrics = [
  * Checks whether the user's PrometheusRules use metrics that the migration removes. `keepsFrrK8s` is true if an external
  * frr-k8s stays installed and continues to export its metrics.
  */
-export function* checkPrometheusRules(
+export function* checkAlertRulesForLostMetrics(
   objects: readonly JsonObject[],
   release: HelmRelease | undefined,
   keepsFrrK8s: boolean,
@@ -68,13 +68,13 @@ export function* checkPrometheusRules(
     release?.objects.some(
       (rendered) =>
         rendered.object["kind"] === object["kind"] &&
-        getObjectId(rendered.object, "").name === getObjectId(object, "").name,
+        getKubernetesObjectId(rendered.object, "").name === getKubernetesObjectId(object, "").name,
     ) === true
   const rulesBySource = new Map(
     objects
       .filter((object) => object["kind"] === "PrometheusRule" && !isOfChart(object))
       .map((object) => [
-        formatObjectId(getObjectId(object, "")),
+        formatKubernetesObjectId(getKubernetesObjectId(object, "")),
         asArray(getObjectAt(object, "spec")["groups"]).flatMap((group) => asArray(getObjectAt(group)["rules"])),
       ]),
   ).set("value prometheus.prometheusRule.extraAlerts", [

@@ -132,7 +132,7 @@ function computeChartNames(chart: HelmChartInput | undefined): { readonly prefix
 }
 
 /** Returns the value of a daemon's flag or environment variable, or Troupe's default if it is not set. */
-export const getSettingOrDefault = (
+export const getDaemonSettingOrDefault = (
   component: MetallbComponent,
   settings: DaemonFlagsAndEnv,
   setting: string,

@@ -6,11 +6,11 @@ import {
   metallbComponents,
   listContainers,
   findDaemonContainer,
-  type DetectedInstallation,
+  type MetallbOrTroupeInstallation,
 } from "./installed.ts"
 import type { HelmRelease } from "./release.ts"
 import {
-  getSettingOrDefault,
+  getDaemonSettingOrDefault,
   findDaemonFlag,
   predictDaemonSettings,
   readDaemonSettings,
@@ -33,7 +33,7 @@ export interface WorkloadToMigrate {
 /** Finds MetalLB's workloads, and predicts their settings after the migration. */
 export function readWorkloadsToMigrate(
   objects: readonly JsonObject[],
-  { namespace, by }: DetectedInstallation,
+  { namespace, by }: MetallbOrTroupeInstallation,
   release: HelmRelease | undefined,
 ): readonly WorkloadToMigrate[] {
   return metallbComponents.flatMap((component) => {
@@ -92,7 +92,7 @@ export function* checkDaemonSettingChanges(
   let unchanged = 0
   let extraArgs = asArray(getObjectAt(release?.values, component)["extraArgs"]).length
   for (const [setting, value] of before) {
-    const next = getSettingOrDefault(component, after, setting)
+    const next = getDaemonSettingOrDefault(component, after, setting)
     const isFlag = setting.startsWith("--")
     // Do not print the value of an environment variable, because it may be a credential.
     const subject = isFlag

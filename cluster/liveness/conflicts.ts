@@ -1,7 +1,7 @@
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
 import type { AddressOwnershipTracker } from "./ownership.ts"
-import { addressDefendIntervalMs, peerPauseToleranceMs } from "./settings.ts"
+import { addressDefendIntervalMs, speakerPauseToleranceMs } from "./settings.ts"
 import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
@@ -117,7 +117,7 @@ export class AddressConflictHandler {
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
     // The peer announces the address, but no heartbeats arrive from it. The network probably filters them, so the peer is not
     // really down. A peer whose heartbeats do arrive still counts as failed, because it cannot receive.
-    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > peerPauseToleranceMs) {
+    if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerPauseToleranceMs) {
       peer.isFiltered = true
       // Keep sending TCP probes to the peer. Its heartbeats may be missing only because it has just restarted, and it may fail
       // again.

@@ -2,19 +2,19 @@ import type { Heartbeat, HeartbeatSuspectedNode } from "../../protocols/heartbea
 import {
   computePeerSilenceTimeoutMs,
   type PeerSilenceEvidence,
-  classifyPeerSilence,
+  diagnosePeerFailureCause,
   computePingRetryIntervalMs,
 } from "./silence.ts"
-import { FailedPeerForwardingMonitor } from "./forwarding.ts"
-import { HeartbeatOutbox } from "./outbox.ts"
-import { MonitoredPeer, type PeerSuspicion } from "./peer.ts"
+import { FailedSpeakerTrafficMonitor } from "./forwarding.ts"
+import { HeartbeatSendQueue } from "./outbox.ts"
+import { MonitoredPeer, type SuspectedPeerState } from "./peer.ts"
 import {
   heartbeatIntervalMs,
-  maxTimerLagMs,
+  processPauseThresholdMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
   heartbeatMonitorsPerNode,
-  peerPauseToleranceMs,
+  speakerPauseToleranceMs,
 } from "./settings.ts"
 import type { SegmentGossipMember, SegmentLivenessContext } from "./state.ts"
 
@@ -62,13 +62,13 @@ const portProbeIntervalMs = 10_000
 /** Finds out which other speakers are down on one segment. README.md describes the protocol. */
 export class FailureDetector {
   readonly peers = new Map<string, MonitoredPeer>()
-  readonly forwarding: FailedPeerForwardingMonitor
+  readonly forwarding: FailedSpeakerTrafficMonitor
   /** This node answers no heartbeat pings until this time, so that other nodes declare it down and take its addresses over. */
   mutedUntilMs = 0
   readonly #context: SegmentLivenessContext
   readonly #listener: FailureDetectorListener
   readonly #options: FailureDetectorOptions
-  readonly #outbox: HeartbeatOutbox
+  readonly #outbox: HeartbeatSendQueue
   /** The peers whose low-priority ping waits for spare capacity under the heartbeat rate limit, oldest first. */
   readonly #deferred = new Set<MonitoredPeer>()
   /** Peers with an unanswered ping that are not down yet. */
@@ -92,8 +92,8 @@ export class FailureDetector {
     this.#context = context
     this.#listener = listener
     this.#options = options
-    this.forwarding = new FailedPeerForwardingMonitor(context)
-    this.#outbox = new HeartbeatOutbox(context.host)
+    this.forwarding = new FailedSpeakerTrafficMonitor(context)
+    this.#outbox = new HeartbeatSendQueue(context.host)
   }
 
   get dueMs(): number {
@@ -176,7 +176,7 @@ export class FailureDetector {
     const lateMs = nowMs - this.dueMs
     this.#outbox.flush()
     if (!config.liveness) return
-    if (lateMs > maxTimerLagMs && this.#ring.length > 0) {
+    if (lateMs > processPauseThresholdMs && this.#ring.length > 0) {
       counts.pauses++
       this.#wasIsolatedBeforePause ||= this.responsive.length === 0
       host.report({ kind: "paused", lateMs })
@@ -395,7 +395,7 @@ export class FailureDetector {
   }
 
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
-  #investigate(peer: MonitoredPeer, suspicion: PeerSuspicion, nowMs: number): void {
+  #investigate(peer: MonitoredPeer, suspicion: SuspectedPeerState, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
       // This node's own link was down and is back, so the peer's silence proves nothing. The peer may have taken over its
       // addresses.
@@ -410,7 +410,7 @@ export class FailureDetector {
       port: peer.isPortOpen ? (suspicion.port ?? "no-answer") : "unknown",
       wasSeen: peer.mac !== undefined,
     }
-    const verdict = suspicion.cause === undefined ? classifyPeerSilence(evidence) : undefined
+    const verdict = suspicion.cause === undefined ? diagnosePeerFailureCause(evidence) : undefined
     if (verdict !== undefined) {
       suspicion.cause = verdict
       if (isSubject) this.#send("alert", undefined, { suspects: [{ name: peer.name }] })
@@ -435,7 +435,7 @@ export class FailureDetector {
     if (cause !== undefined && !this.#isRelevant(peer) && nowMs - peer.queriedMs > maxAgeMs)
       return this.#endSuspicion(peer)
     const isRetry = suspicion.pings < minMissedPingsForFailure
-    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + peerPauseToleranceMs
+    const isRecent = evidence.silentMs < computePeerSilenceTimeoutMs(evidence) + speakerPauseToleranceMs
     suspicion.dueMs = nowMs + (isRecent ? computePingRetryIntervalMs(evidence.timeoutMs) : heartbeatIntervalMs)
     const monitor = suspicion.monitors?.[(this.#options.session + suspicion.pings) % suspicion.monitors.length]
     if (isRetry && (isSubject || monitor !== undefined)) this.#ping(peer)
@@ -453,7 +453,7 @@ export class FailureDetector {
    */
   #findConfirmation(
     peer: MonitoredPeer,
-    suspicion: PeerSuspicion,
+    suspicion: SuspectedPeerState,
     { silentMs, timeoutMs }: PeerSilenceEvidence,
   ): string | undefined {
     const { host, members } = this.#context
@@ -462,13 +462,13 @@ export class FailureDetector {
     const member = members.get(peer.name)
     if (member?.state !== "alive") return "that node is not a live gossip member"
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
-    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= peerPauseToleranceMs)) return undefined
+    if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerPauseToleranceMs)) return undefined
     // Test this node's own link first, because a node that cannot receive must not take addresses over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
       return "the local link works, because other hosts answer on it"
     if (
       linkTestMs === undefined ||
-      host.nowMs() - linkTestMs >= Math.max(peerPauseToleranceMs, timeoutMs, silentMs / 8)
+      host.nowMs() - linkTestMs >= Math.max(speakerPauseToleranceMs, timeoutMs, silentMs / 8)
     ) {
       suspicion.hasLinkTestFailed = linkTestMs !== undefined
       suspicion.linkTestMs = host.nowMs()

@@ -1,12 +1,12 @@
 import type { MonitoredPeer } from "./peer.ts"
-import { heartbeatIntervalMs, maxSilentTakeoverMs } from "./settings.ts"
+import { heartbeatIntervalMs, maxUnannouncedTakeoverMs } from "./settings.ts"
 import type { SegmentLivenessContext } from "./state.ts"
 
 /**
  * Tracks nodes whose speaker has failed while their kernel still answers TCP probes. Such a node still forwards the
  * traffic of its addresses, and moving its clients would break their connections.
  */
-export class FailedPeerForwardingMonitor {
+export class FailedSpeakerTrafficMonitor {
   /** When `tick` has to run next. */
   dueMs = Infinity
   /**
@@ -31,11 +31,11 @@ export class FailedPeerForwardingMonitor {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
-  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxSilentTakeoverMs`. */
+  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxUnannouncedTakeoverMs`. */
   track(peer: MonitoredPeer): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity
-    this.#peers.set(peer, { endMs: nowMs + maxSilentTakeoverMs, silentMs: 0 })
+    this.#peers.set(peer, { endMs: nowMs + maxUnannouncedTakeoverMs, silentMs: 0 })
     this.dueMs = Math.min(this.dueMs, nowMs + heartbeatIntervalMs)
   }
 

@@ -1,6 +1,6 @@
 import { countHeartbeatsPerFrame } from "../../protocols/heartbeat/frame.ts"
 import type { Heartbeat } from "../../protocols/heartbeat/message.ts"
-import { heartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
+import { maxHeartbeatBurstFrames, heartbeatFramesPerSecond } from "./settings.ts"
 import type { SegmentLivenessEnvironment } from "./state.ts"
 
 interface Queued {
@@ -15,7 +15,7 @@ const maxQueued = 1024
  * Limits the rate of a node's heartbeat frames on one segment with a token bucket. Messages above the rate are queued, and
  * later sent together in one frame. That frame is a broadcast if it has several recipients.
  */
-export class HeartbeatOutbox {
+export class HeartbeatSendQueue {
   readonly #host: Pick<SegmentLivenessEnvironment, "nowMs" | "send" | "countDrop">
   readonly #queues = { high: new Map<string, Queued>(), normal: new Map<string, Queued>() }
   /**
@@ -39,7 +39,7 @@ export class HeartbeatOutbox {
    * heartbeats.
    */
   get spareMs(): number {
-    return this.#emptyMs + (heartbeatBurstFrames - 1) * frameIntervalMs
+    return this.#emptyMs + (maxHeartbeatBurstFrames - 1) * frameIntervalMs
   }
 
   /**
@@ -76,7 +76,7 @@ export class HeartbeatOutbox {
   #takeToken(): boolean {
     const nowMs = this.#host.nowMs()
     if (nowMs < this.#emptyMs + frameIntervalMs) return false
-    this.#emptyMs = Math.max(this.#emptyMs, nowMs - heartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
+    this.#emptyMs = Math.max(this.#emptyMs, nowMs - maxHeartbeatBurstFrames * frameIntervalMs) + frameIntervalMs
     return true
   }
 }

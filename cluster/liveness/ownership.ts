@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import {
-  type HeartbeatAddressOwnership,
+  type HeartbeatServiceIpClaim,
   type Heartbeat,
-  maxHeartbeatAddresses,
-  addressOwnershipRanks,
+  maxServiceIpsPerHeartbeat,
+  serviceIpClaimStrengths,
 } from "../../protocols/heartbeat/message.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { FailureDetector } from "./detector.ts"
@@ -11,7 +11,7 @@ import type { PeerFailure, MonitoredPeer } from "./peer.ts"
 import {
   addressDefendIntervalMs,
   gossipConvergenceMs,
-  handOverTimeoutMs,
+  addressHandOverTimeoutMs,
   minMissedPingsForFailure,
 } from "./settings.ts"
 import type { ElectionOverrides, SegmentLivenessContext, AddressElectionRank } from "./state.ts"
@@ -199,10 +199,10 @@ export class AddressOwnershipTracker {
    * Returns the addresses to include in the next ping, which asks the peer whether it answers ARP or NDP for them. Addresses
    * that do not fit are sent in later pings.
    */
-  buildPingPayload(name: string): readonly HeartbeatAddressOwnership[] {
+  buildPingPayload(name: string): readonly HeartbeatServiceIpClaim[] {
     const ips = this.queries.get(name)
     if (ips === undefined) return []
-    const next = ips.values().take(maxHeartbeatAddresses).toArray()
+    const next = ips.values().take(maxServiceIpsPerHeartbeat).toArray()
     for (const ip of next) if (ips.delete(ip)) ips.add(ip)
     return next.map((ip) => ({ ip, precedence: this.#getPrecedence(ip, name) }))
   }
@@ -211,7 +211,7 @@ export class AddressOwnershipTracker {
    * Returns this node's state for each address that a peer's ping asks about. If the peer has released an address, this node
    * announces it again, so that clients switch to this node.
    */
-  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatAddressOwnership[] {
+  buildAckPayload({ from, addresses }: Heartbeat): readonly HeartbeatServiceIpClaim[] {
     return addresses.map(({ ip, precedence }) => {
       if (precedence === "released") this.#onReleased(ip)
       else if (precedence !== "none" && this.#getPrecedence(ip, from) !== "first" && isActive(this.#entries.get(ip)))
@@ -308,7 +308,8 @@ export class AddressOwnershipTracker {
         // No node took the address over, probably because the other nodes have not learned that this node is drained. Stop
         // answering heartbeats, so that they declare this node down and take over.
         const isOrphaned = entry.successor === undefined && this.table.get(ip)?.role === "handing-over"
-        if (isOrphaned && this.#entries.size === 0) this.#detector.mutedUntilMs = nowMs + handOverTimeoutMs.standby
+        if (isOrphaned && this.#entries.size === 0)
+          this.#detector.mutedUntilMs = nowMs + addressHandOverTimeoutMs.standby
         if (entry.returnsTo !== undefined) this.#reportYield(ip, entry.returnsTo, entry.successor?.mac ?? "")
         else host.report({ kind: "handed-over", ip, afterMs: nowMs - entry.sinceMs, ...entry.successor })
       }
@@ -416,7 +417,7 @@ export class AddressOwnershipTracker {
       entry.state === "handing-over"
         ? entry
         : { state: "handing-over", sinceMs: this.#context.host.nowMs(), endMs: Infinity, returnsTo }
-    next.endMs = Math.min(next.endMs, next.sinceMs + handOverTimeoutMs[role])
+    next.endMs = Math.min(next.endMs, next.sinceMs + addressHandOverTimeoutMs[role])
     this.dueMs = Math.min(this.dueMs, next.endMs)
     this.#set(ip, next)
     if (to !== undefined) this.query(to, ip)
@@ -430,11 +431,11 @@ export class AddressOwnershipTracker {
     ip: Ip,
     entry: Active,
     { from, mac }: Pick<Heartbeat, "from" | "mac">,
-    peerPrecedence: HeartbeatAddressOwnership["precedence"],
+    peerPrecedence: HeartbeatServiceIpClaim["precedence"],
   ) {
     const { host, config } = this.#context
     const ownPrecedence = this.#getPrecedence(ip, from)
-    const lead = addressOwnershipRanks.indexOf(ownPrecedence) - addressOwnershipRanks.indexOf(peerPrecedence)
+    const lead = serviceIpClaimStrengths.indexOf(ownPrecedence) - serviceIpClaimStrengths.indexOf(peerPrecedence)
     if (ownPrecedence === "first" || lead > 0 || (lead === 0 && config.self < from)) return false
     const nowMs = host.nowMs()
     if (ownPrecedence === "disputed") {
@@ -449,7 +450,7 @@ export class AddressOwnershipTracker {
     return true
   }
 
-  #getPrecedence(ip: Ip, peer: string): HeartbeatAddressOwnership["precedence"] {
+  #getPrecedence(ip: Ip, peer: string): HeartbeatServiceIpClaim["precedence"] {
     const entry = this.#entries.get(ip)
     const watched = this.table.get(ip)
     if (isActive(entry) && watched !== undefined) return this.#rank(watched, peer)

@@ -9,8 +9,8 @@ import {
   type ElectionOverrides,
   type ArpNdpAddressClaim,
   type SegmentLivenessConfig,
-  type LivenessCounts,
-  emptyLivenessCounts,
+  type FailureDetectionCounts,
+  emptyFailureDetectionCounts,
   type SegmentLivenessContext,
   type SegmentLivenessEnvironment,
 } from "./state.ts"
@@ -37,7 +37,7 @@ export class SegmentLivenessMonitor {
 
   constructor(host: SegmentLivenessEnvironment, options: FailureDetectorOptions) {
     const config = { self: "", mac: "", liveness: false, conflictPolicy: "defend" } as const
-    this.#context = { host, config, members: new Map(), counts: { ...emptyLivenessCounts } }
+    this.#context = { host, config, members: new Map(), counts: { ...emptyFailureDetectionCounts } }
     this.#detector = new FailureDetector(this.#context, this.#createListener(), options)
     this.#ownership = new AddressOwnershipTracker(this.#context, this.#detector)
     this.#conflicts = new AddressConflictHandler(this.#context, this.#detector, this.#ownership)
@@ -66,9 +66,9 @@ export class SegmentLivenessMonitor {
   }
 
   /** Returns the failure detection counters and resets them. */
-  takeCounts(): LivenessCounts {
+  takeCounts(): FailureDetectionCounts {
     const counts = { ...this.#context.counts }
-    Object.assign(this.#context.counts, emptyLivenessCounts)
+    Object.assign(this.#context.counts, emptyFailureDetectionCounts)
     return counts
   }
 

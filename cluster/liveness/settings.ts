@@ -7,7 +7,7 @@ export const heartbeatMonitorsPerNode = 3
 export const heartbeatIntervalMs = 125
 /** The refill rate and the size of the token bucket for heartbeat frames. In any second, a node sends at most their sum. */
 export const heartbeatFramesPerSecond = 57
-export const heartbeatBurstFrames = 12
+export const maxHeartbeatBurstFrames = 12
 /** The minimum timeout for a heartbeat ack. The actual timeout adapts to the measured round-trip time. */
 export const minHeartbeatAckTimeoutMs = 15
 /** The minimum number of unanswered pings before a peer is declared down because of a timeout. */
@@ -16,22 +16,22 @@ export const minMissedPingsForFailure = 6
  * The extra wait before an unresponsive peer is declared down, if its speaker process may only be paused. A pause of up to 300
  * ms then causes no failover.
  */
-export const peerPauseToleranceMs = 310
+export const speakerPauseToleranceMs = 310
 /** The additional wait before a silent node that has never been seen on the segment counts as failed. */
 export const peerDiscoveryGraceMs = 600
 /** If a timer fires later than this, this node assumes that its own process was paused. */
-export const maxTimerLagMs = 100
+export const processPauseThresholdMs = 100
 /**
  * How long this node keeps answering for an address that it has lost, by its new role in the election. The `standby` timeout
  * is longer, because the new owner may be a speaker that is still starting.
  */
-export const handOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
+export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
  * After a speaker fails, a standby node may answer ARP and NDP in its place without sending gratuitous announcements. This is
  * the time limit for that state. Gossip normally confirms the failure sooner. Otherwise the speaker is probably still running,
  * and will react to an announcement.
  */
-export const maxSilentTakeoverMs = 10_000
+export const maxUnannouncedTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
 /** The minimum time between two announcements that defend an address in a conflict (DEFEND_INTERVAL in RFC 5227 §1.1). */

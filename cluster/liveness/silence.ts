@@ -3,7 +3,7 @@ import {
   heartbeatIntervalMs,
   minMissedPingsForFailure,
   minHeartbeatAckTimeoutMs,
-  peerPauseToleranceMs,
+  speakerPauseToleranceMs,
   peerDiscoveryGraceMs,
 } from "./settings.ts"
 
@@ -27,15 +27,15 @@ export interface PeerSilenceEvidence {
 export const computePingRetryIntervalMs = (timeoutMs: number): number =>
   Math.min(heartbeatIntervalMs, Math.max(minHeartbeatAckTimeoutMs, timeoutMs / 4))
 
-/** Returns the duration of silence after which `classifyPeerSilence` finds a failure. */
+/** Returns the duration of silence after which `diagnosePeerFailureCause` finds a failure. */
 export function computePeerSilenceTimeoutMs({ timeoutMs, port, wasSeen }: PeerSilenceEvidence): number {
   const retriesMs = 2 * timeoutMs + (minMissedPingsForFailure - 2) * computePingRetryIntervalMs(timeoutMs)
   if (!wasSeen) return retriesMs + peerDiscoveryGraceMs
-  return port === "no-answer" ? retriesMs : retriesMs + peerPauseToleranceMs
+  return port === "no-answer" ? retriesMs : retriesMs + speakerPauseToleranceMs
 }
 
 /** Returns why the peer has failed, as seen from this node, or undefined if it is too early to say. */
-export function classifyPeerSilence(evidence: PeerSilenceEvidence): NodeFailureCause | undefined {
+export function diagnosePeerFailureCause(evidence: PeerSilenceEvidence): NodeFailureCause | undefined {
   const { missedPings, silentMs, port, wasSeen } = evidence
   if (port === "refused" && missedPings >= minMissedPingsForFailure - 2) return "process-dead"
   if (missedPings < minMissedPingsForFailure || silentMs < computePeerSilenceTimeoutMs(evidence)) return undefined
@@ -52,4 +52,4 @@ const causes: Readonly<Record<NodeFailureCause, string>> = {
 }
 
 /** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */
-export const describeFailureCause = (cause: NodeFailureCause): string => causes[cause]
+export const describeNodeFailureCause = (cause: NodeFailureCause): string => causes[cause]

@@ -96,12 +96,12 @@ export interface SegmentLivenessEnvironment {
   isNeighbor(ip: Ip): boolean
   /** Called when this node has taken over or given up an address despite the election result, or has ended such an exception. */
   onAnsweringChange(): void
-  onNodesChange(nodes: MonitoredNodes): void
+  onNodesChange(nodes: HeartbeatMonitoredNodes): void
   report(event: LivenessEvent): void
 }
 
 /** The nodes that this node monitors: those that answer heartbeats, and those that have stopped. */
-export interface MonitoredNodes {
+export interface HeartbeatMonitoredNodes {
   readonly responsive: readonly string[]
   readonly silent: readonly string[]
 }
@@ -128,7 +128,7 @@ export interface ElectionOverrides {
 }
 
 /** The counters of failure detection, for the metrics. */
-export interface LivenessCounts {
+export interface FailureDetectionCounts {
   readonly takeovers: Readonly<Partial<Record<NodeFailureCause, number>>>
   /** The number of addresses that this node has given up to a node that takes precedence in the election. */
   readonly yields: number
@@ -146,12 +146,12 @@ export interface LivenessCounts {
 /** The state that the parts of a `SegmentLivenessMonitor` share. */
 export interface SegmentLivenessContext {
   readonly host: SegmentLivenessEnvironment
-  readonly counts: { -readonly [Name in keyof LivenessCounts]: LivenessCounts[Name] }
+  readonly counts: { -readonly [Name in keyof FailureDetectionCounts]: FailureDetectionCounts[Name] }
   config: Pick<SegmentLivenessConfig, "self" | "mac" | "liveness" | "conflictPolicy">
   members: ReadonlyMap<string, SegmentGossipMember>
 }
 
-export const emptyLivenessCounts: LivenessCounts = {
+export const emptyFailureDetectionCounts: FailureDetectionCounts = {
   takeovers: {},
   yields: 0,
   contests: 0,

@@ -35,7 +35,7 @@ export interface NodeProbeRoundResult {
 }
 
 /** The nodes that did and did not answer a round of probes, as reported to the controller. */
-export interface SilentNodesResult {
+export interface NodeProbeFindings {
   /** How long each unresponsive node has not answered probes. Empty if all nodes answer. */
   readonly silentForMs: ReadonlyMap<string, number>
   /** The nodes that answered in the same round of probes. */
@@ -85,7 +85,7 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
  * Sets the nodes to probe. `existingNodes` lists the nodes whose time of last answer is kept, even if they are not probed now.
  * Such a node is then still reported if it recovers and fails again before its next probe.
  */
-export function withNodesToProbe(
+export function setNodesToProbe(
   schedule: NodeProbeSchedule,
   ownNodeName: string,
   nodes: readonly string[],
@@ -153,7 +153,7 @@ export function planNodeProbeRound(schedule: NodeProbeSchedule, nowMs: number): 
 export function applyNodeProbeResults(
   before: NodeProbeSchedule,
   { probeRound, answered, requestedAtMs, nowMs }: NodeProbeRoundResult,
-): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: SilentNodesResult } {
+): { readonly watch: NodeProbeSchedule; readonly next: NodeProbeRound; readonly silence?: NodeProbeFindings } {
   const { nodes, isThorough } = probeRound
   const answeredMs = new Map(before.answeredMs)
   for (const node of nodes) if (answered.has(node)) answeredMs.set(node, nowMs)

@@ -29,7 +29,7 @@ export interface GossipBroadcastBatch {
  * Takes the queued broadcasts that fit into a packet, each at most once. Those that were sent least often come first, then
  * the longest, then the newest.
  */
-export function takeBroadcastBatch(
+export function takeGossipBroadcastBatch(
   queue: readonly GossipBroadcast[],
   budgetBytes: number,
   retransmitLimit: number,

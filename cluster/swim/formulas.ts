@@ -20,7 +20,7 @@ export function computeSuspicionTimeoutRange(settings: SwimSettings, nodeCount: 
  * Returns how many members must confirm that a node is suspect for the suspicion timeout to shrink to its minimum. Returns 0 if
  * the cluster is too small.
  */
-export function computeSuspicionConfirmations(settings: SwimSettings, nodeCount: number): number {
+export function countNeededSuspicionConfirmations(settings: SwimSettings, nodeCount: number): number {
   const wanted = Math.max(0, settings.suspicionMult - 2)
   return nodeCount - 2 < wanted ? 0 : wanted
 }

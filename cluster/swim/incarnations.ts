@@ -25,7 +25,7 @@ const computeAvailableSteps = ({ incarnationBudget }: SwimNode, nowMs: number): 
   Math.min(burst, incarnationBudget.steps + ((nowMs - incarnationBudget.atMs) / 1000) * perSecond)
 
 /** Deducts an increase of a node's incarnation number from the node's rate limit, and returns the updated limit. */
-export function chargeIncarnationRateLimit(
+export function consumeIncarnationRateLimit(
   node: SwimNode | undefined,
   incarnation: number,
   nowMs: number,

@@ -1,6 +1,6 @@
 import type { MemberSuspectMessage } from "../../protocols/memberlist/message.ts"
-import { getNodeEndpoint, isAliveOrSuspect } from "./state.ts"
-import { sendWithPiggybackedGossip, setTimer, type SwimStepContext } from "./step-context.ts"
+import { getNodeGossipEndpoint, isAliveOrSuspect } from "./state.ts"
+import { sendWithPiggybackedGossip, setSwimTimer, type SwimStepContext } from "./step-context.ts"
 
 /**
  * A node that is cut off from the network suspects all members. In memberlist, it gossips these suspicions when it
@@ -9,7 +9,7 @@ import { sendWithPiggybackedGossip, setTimer, type SwimStepContext } from "./ste
  */
 
 /** Records inbound traffic, and recovers from isolation if there was none for three probe intervals. */
-export function recordInboundGossip(context: SwimStepContext): void {
+export function recordGossipReceived(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const silentMs = nowMs - draft.lastReceivedMs
   draft.lastReceivedMs = nowMs
@@ -20,14 +20,14 @@ export function recordInboundGossip(context: SwimStepContext): void {
     if (node === undefined || !isAliveOrSuspect(node)) continue
     const afterMs = Math.max(suspicion.minMs, suspicion.dueMs - nowMs)
     draft.suspicions.set(name, { ...suspicion, startedMs: nowMs, dueMs: nowMs + afterMs })
-    setTimer(context, `suspicion/${name}`, afterMs)
+    setSwimTimer(context, `suspicion/${name}`, afterMs)
     const accused: MemberSuspectMessage = {
       kind: "suspect",
       node: name,
       from: draft.name,
       incarnation: node.incarnation,
     }
-    sendWithPiggybackedGossip(context, getNodeEndpoint(node), accused)
+    sendWithPiggybackedGossip(context, getNodeGossipEndpoint(node), accused)
   }
 }
 

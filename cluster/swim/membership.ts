@@ -7,22 +7,26 @@ import {
   type MemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
 import { memberlistLimits, memberlistVersionBytes } from "../../protocols/memberlist/numbers.ts"
-import { computeSuspicionConfirmations, computeRemainingSuspicionMs, computeSuspicionTimeoutRange } from "./formulas.ts"
-import { adjustHealthScore } from "./health.ts"
-import { computeMaxIncarnation, maxIncarnation, chargeIncarnationRateLimit } from "./incarnations.ts"
+import {
+  countNeededSuspicionConfirmations,
+  computeRemainingSuspicionMs,
+  computeSuspicionTimeoutRange,
+} from "./formulas.ts"
+import { adjustSwimHealthScore } from "./health.ts"
+import { computeMaxIncarnation, maxIncarnation, consumeIncarnationRateLimit } from "./incarnations.ts"
 import {
   formatNodeAddress,
   type GossipEndpoint,
-  getNodeEndpoint,
+  getNodeGossipEndpoint,
   isAliveOrSuspect,
   swimLimits,
   type SwimNode,
 } from "./state.ts"
 import {
   completeGossipLeave,
-  getOwnAddress,
+  getOwnGossipAddress,
   rejectGossipMessage,
-  setTimer,
+  setSwimTimer,
   type SwimStepContext,
   swimNodeStatesByCode,
 } from "./step-context.ts"
@@ -144,7 +148,7 @@ export function mergeRemoteMemberList(
   const isConfiguredPeer = remote !== undefined && peers.some(isRemote)
   for (const { name, addr, port, meta, incarnation, state, vsn } of nodes) {
     const isVerified =
-      name === self ? isConfiguredPeer : isRemote(getNodeEndpoint({ addr: addr ?? new Uint8Array(), port }))
+      name === self ? isConfiguredPeer : isRemote(getNodeGossipEndpoint({ addr: addr ?? new Uint8Array(), port }))
     switch (swimNodeStatesByCode[state]) {
       case "alive":
         onAliveMessage(context, { kind: "alive", node: name, addr, port, meta, incarnation, vsn }, { isVerified })
@@ -169,7 +173,7 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
   if (next > maxIncarnation) return leaveTemporarily(context)
   draft.incarnation = next
   const node = { ...self, incarnation: next }
-  adjustHealthScore(context, 1)
+  adjustSwimHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
   // As in memberlist, queue the broadcast under the node's address instead of its name, so that it replaces no other message.
@@ -177,12 +181,12 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
 }
 
 /** Broadcasts an alive message for this node with the next incarnation. */
-export function broadcastAlive(context: SwimStepContext): void {
+export function broadcastAliveMessage(context: SwimStepContext): void {
   const { draft } = context
   const { port } = draft.advertise
   if (draft.incarnation >= maxIncarnation) return leaveTemporarily(context)
   const incarnation = ++draft.incarnation
-  const addr = getOwnAddress(context)
+  const addr = getOwnGossipAddress(context)
   const { meta } = draft
   onAliveMessage(
     context,
@@ -208,7 +212,7 @@ function leaveTemporarily(context: SwimStepContext): void {
   )
   draft.leaving = "away"
   onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })
-  setTimer(context, "return", awayMs)
+  setSwimTimer(context, "return", awayMs)
 }
 
 export function rejoinGossipCluster(context: SwimStepContext): void {
@@ -218,7 +222,7 @@ export function rejoinGossipCluster(context: SwimStepContext): void {
   draft.incarnation = 0
   draft.nodes.delete(draft.name)
   draft.ring = draft.ring.filter((name) => name !== draft.name)
-  broadcastAlive(context)
+  broadcastAliveMessage(context)
 }
 
 /** Adds a node at a random position in the probe order. It counts as dead until its alive message is applied. */
@@ -247,7 +251,7 @@ function storeNode(context: SwimStepContext, update: Omit<SwimNode, "incarnation
   const before = context.draft.nodes.get(update.name)
   const node: SwimNode = {
     ...update,
-    incarnationBudget: chargeIncarnationRateLimit(before, update.incarnation, context.nowMs),
+    incarnationBudget: consumeIncarnationRateLimit(before, update.incarnation, context.nowMs),
   }
   context.draft.nodes.set(node.name, node)
   const isUnchanged =
@@ -283,12 +287,12 @@ function broadcast(context: SwimStepContext, key: string, message: GossipUdpMess
 function beginSuspicion(context: SwimStepContext, message: MemberSuspectMessage): void {
   const { settings, nodes, suspicions } = context.draft
   const span = computeSuspicionTimeoutRange(settings, nodes.size)
-  const k = computeSuspicionConfirmations(settings, nodes.size)
+  const k = countNeededSuspicionConfirmations(settings, nodes.size)
   const afterMs = k === 0 ? span.minMs : span.maxMs
   const startedMs = context.nowMs
   const times = { startedMs, dueMs: startedMs + afterMs, changedMs: startedMs }
   suspicions.set(message.node, { ...span, ...times, k, accusers: [message.from] })
-  setTimer(context, `suspicion/${message.node}`, afterMs)
+  setSwimTimer(context, `suspicion/${message.node}`, afterMs)
 }
 
 /**
@@ -304,7 +308,7 @@ function confirm(context: SwimStepContext, message: MemberSuspectMessage): boole
   const leftMs = Math.max(0, computeRemainingSuspicionMs(confirmations + 1, suspicion.k, suspicion, elapsedMs))
   const accusers = [...suspicion.accusers, message.from]
   suspicions.set(message.node, { ...suspicion, accusers, dueMs: context.nowMs + leftMs })
-  setTimer(context, `suspicion/${message.node}`, leftMs)
+  setSwimTimer(context, `suspicion/${message.node}`, leftMs)
   return true
 }
 
@@ -322,7 +326,7 @@ export function onSuspicionTimeout(context: SwimStepContext, name: string): void
     // The timer fired late, so this process was paused. Extend the timeout, because an alive message from the suspected node
     // may be waiting in the socket buffer.
     draft.suspicions.set(name, { ...suspicion, dueMs: nowMs + draft.settings.probeIntervalMs })
-    return setTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
+    return setSwimTimer(context, `suspicion/${name}`, draft.settings.probeIntervalMs)
   }
   onDeadMessage(context, { kind: "dead", node: name, from: draft.name, incarnation: node.incarnation })
 }

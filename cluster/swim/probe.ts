@@ -7,36 +7,36 @@ import {
   type MemberSuspectMessage,
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { adjustHealthScore } from "./health.ts"
+import { adjustSwimHealthScore } from "./health.ts"
 import { reapDeadNodes, onSuspectMessage } from "./membership.ts"
-import { onMemberCheckAck } from "./verify.ts"
+import { onMemberPingAck } from "./verify.ts"
 import {
   formatNodeAddress,
   type GossipEndpoint,
-  getNodeEndpoint,
+  getNodeGossipEndpoint,
   isAliveOrSuspect,
   swimLimits,
   type SwimNode,
 } from "./state.ts"
 import {
-  takeNextSeqNo,
+  takeNextPingSequenceNumber,
   openGossipStream,
   pickRandom,
   rejectGossipMessage,
   sendWithPiggybackedGossip,
-  setTimer,
+  setSwimTimer,
   shuffle,
   getPingSource,
   type SwimStepContext,
 } from "./step-context.ts"
 
 /** Starts the next SWIM probe of a member. Probes are scheduled at a fixed interval, however long each one takes. */
-export function onProbeTick(context: SwimStepContext): void {
+export function onSwimProbeTick(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings
   const lateMs = Math.max(0, nowMs - draft.nextProbeMs)
   draft.nextProbeMs += (Math.floor(lateMs / probeIntervalMs) + 1) * probeIntervalMs
-  setTimer(context, "probe", draft.nextProbeMs - nowMs)
+  setSwimTimer(context, "probe", draft.nextProbeMs - nowMs)
   if (draft.probe) draft.isProbeDue = true
   else probeNext(context)
 }
@@ -64,7 +64,7 @@ function probeNext(context: SwimStepContext): void {
 function probe(context: SwimStepContext, target: SwimNode): void {
   const { draft, nowMs } = context
   const { probeIntervalMs, probeTimeoutMs } = draft.settings
-  const seqNo = takeNextSeqNo(context)
+  const seqNo = takeNextPingSequenceNumber(context)
   const durationMs = probeIntervalMs * (draft.score + 1)
   const { name, incarnation } = target
   const counts = { nacksExpected: 0, nacksReceived: 0, hasTcpAck: false }
@@ -74,10 +74,15 @@ function probe(context: SwimStepContext, target: SwimNode): void {
     // Include the suspect message with the ping, so that the node learns of the suspicion and can refute it.
     const accusation: MemberSuspectMessage = { kind: "suspect", node: name, incarnation, from: draft.name }
     const payload = encodeCompoundMessage([encodeGossipUdpMessage(ping), encodeGossipUdpMessage(accusation)])
-    context.effects.push({ kind: "send", to: getNodeEndpoint(target), payload, hasChecksum: supportsChecksum(target) })
-  } else sendWithPiggybackedGossip(context, getNodeEndpoint(target), ping)
-  setTimer(context, "probe-timeout", probeTimeoutMs)
-  setTimer(context, "probe-deadline", durationMs)
+    context.effects.push({
+      kind: "send",
+      to: getNodeGossipEndpoint(target),
+      payload,
+      hasChecksum: supportsGossipChecksum(target),
+    })
+  } else sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
+  setSwimTimer(context, "probe-timeout", probeTimeoutMs)
+  setSwimTimer(context, "probe-deadline", durationMs)
 }
 
 /** Sends indirect pings and a TCP ping after the direct ping has timed out. */
@@ -95,7 +100,7 @@ export function onDirectPingTimeout(context: SwimStepContext): void {
     const nack = getMaxProtocolVersion(relay) >= 4
     if (nack) nacksExpected++
     const { addr, port, name } = target
-    sendWithPiggybackedGossip(context, getNodeEndpoint(relay), {
+    sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), {
       kind: "indirect-ping",
       seqNo,
       target: addr,
@@ -108,11 +113,11 @@ export function onDirectPingTimeout(context: SwimStepContext): void {
   draft.probe = { ...probe, nacksExpected }
   if (!draft.settings.disableTcpPings && getMaxProtocolVersion(target) >= 3) {
     const ping: GossipPing = { kind: "ping", node: target.name, seqNo, ...getPingSource(context) }
-    openGossipStream(context, { kind: "ping", seqNo }, getNodeEndpoint(target), ping, deadlineMs - nowMs)
+    openGossipStream(context, { kind: "ping", seqNo }, getNodeGossipEndpoint(target), ping, deadlineMs - nowMs)
   }
 }
 
-export function onProbeDeadline(context: SwimStepContext): void {
+export function onSwimProbeDeadline(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probe } = draft
   if (!probe) return
@@ -131,7 +136,7 @@ export function onProbeDeadline(context: SwimStepContext): void {
 
 function endProbe(context: SwimStepContext, scoreChange: number): void {
   const { draft } = context
-  adjustHealthScore(context, scoreChange)
+  adjustSwimHealthScore(context, scoreChange)
   draft.probe = undefined
   for (const timer of ["probe-timeout", "probe-deadline"]) context.effects.push({ kind: "cancel-timer", timer })
   if (!draft.isProbeDue) return
@@ -140,10 +145,10 @@ function endProbe(context: SwimStepContext, scoreChange: number): void {
 }
 
 /** Handles the ack of a gossip ping. The ack is matched to its ping by sequence number only. */
-export function onAck(context: SwimStepContext, { seqNo }: GossipAck): void {
+export function onGossipAck(context: SwimStepContext, { seqNo }: GossipAck): void {
   const { draft } = context
   if (draft.probe?.seqNo === seqNo) return endProbe(context, -1)
-  if (onMemberCheckAck(context, seqNo)) return
+  if (onMemberPingAck(context, seqNo)) return
   const relay = draft.relays.get(seqNo)
   if (!relay) return
   draft.relays.delete(seqNo)
@@ -151,7 +156,7 @@ export function onAck(context: SwimStepContext, { seqNo }: GossipAck): void {
   sendWithPiggybackedGossip(context, relay.requester, { kind: "ack", seqNo: relay.requesterSeqNo, payload: undefined })
 }
 
-export function onNack(context: SwimStepContext, { seqNo }: GossipNack): void {
+export function onGossipNack(context: SwimStepContext, { seqNo }: GossipNack): void {
   const { probe } = context.draft
   if (probe?.seqNo === seqNo)
     context.draft.probe = { ...probe, nacksReceived: Math.min(probe.nacksExpected, probe.nacksReceived + 1) }
@@ -162,7 +167,7 @@ export function onTcpPingResult(context: SwimStepContext, seqNo: number, hasAck:
   if (hasAck && probe?.seqNo === seqNo) context.draft.probe = { ...probe, hasTcpAck: true }
 }
 
-export function onPing(context: SwimStepContext, ping: GossipPing, from: GossipEndpoint): void {
+export function onGossipPing(context: SwimStepContext, ping: GossipPing, from: GossipEndpoint): void {
   if (!isAddressedToSelf(context, ping))
     return rejectGossipMessage(
       context,
@@ -191,7 +196,7 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
     )
   if (draft.relays.size >= swimLimits.relays) return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings
-  const seqNo = takeNextSeqNo(context)
+  const seqNo = takeNextPingSequenceNumber(context)
   const { nack, node } = request
   const requester = getReplyEndpoint(request, from)
   draft.relays.set(seqNo, {
@@ -203,7 +208,7 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
   const to = { address, port: request.port === 0 ? draft.advertise.port : request.port }
   sendWithPiggybackedGossip(context, to, { kind: "ping", node, seqNo, ...getPingSource(context) })
   // Send the nack (the report that the target has not answered) before the timeout, so that it reaches the requester in time.
-  setTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
+  setSwimTimer(context, `relay/${seqNo}`, nack ? 0.8 * probeTimeoutMs : probeTimeoutMs)
 }
 
 export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): void {
@@ -214,7 +219,7 @@ export function onIndirectPingTimer(context: SwimStepContext, seqNo: number): vo
   // Tell the requester that the target has not replied yet. If the target's ack arrives later, it is still forwarded.
   sendWithPiggybackedGossip(context, relay.requester, { kind: "nack", seqNo: relay.requesterSeqNo })
   draft.relays.set(seqNo, { ...relay, needsNack: false })
-  setTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
+  setSwimTimer(context, `relay/${seqNo}`, relay.deadlineMs - nowMs)
 }
 
 /** Returns the source address in the ping or, if it has none, that of the datagram. */
@@ -228,4 +233,4 @@ function getReplyEndpoint(
 
 const getMaxProtocolVersion = (node: SwimNode): number => node.vsn[1] ?? 0
 /** Returns true if the node supports memberlist protocol version 5, which added checksums to UDP packets. */
-export const supportsChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5
+export const supportsGossipChecksum = (node: SwimNode): boolean => getMaxProtocolVersion(node) >= 5

@@ -261,7 +261,7 @@ export function initialSwimState(config: SwimConfig): SwimState {
 }
 
 /** Returns the gossip members, sorted by name. */
-export function listMembers({ nodes }: SwimState): GossipMember[] {
+export function listGossipMembers({ nodes }: SwimState): GossipMember[] {
   return [...nodes.values()]
     .map(({ name, addr, port, state, meta }) =>
       omitUndefined<GossipMember>({
@@ -276,7 +276,7 @@ export function listMembers({ nodes }: SwimState): GossipMember[] {
 }
 
 export const formatNodeAddress = (addr: Uint8Array): string => ipFromBytes(addr) ?? ""
-export const getNodeEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
+export const getNodeGossipEndpoint = (node: Pick<SwimNode, "addr" | "port">): GossipEndpoint => ({
   address: formatNodeAddress(node.addr),
   port: node.port,
 })

@@ -7,7 +7,7 @@ import {
   type GossipTcpMessage,
 } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { type GossipBroadcast, takeBroadcastBatch } from "./broadcasts.ts"
+import { type GossipBroadcast, takeGossipBroadcastBatch } from "./broadcasts.ts"
 import { computeRetransmitLimit } from "./formulas.ts"
 import type {
   SwimEffect,
@@ -60,22 +60,22 @@ export function createSwimStepContext(state: SwimState, nowMs: number, random: R
   return { draft, effects: [], nowMs, random }
 }
 
-export function getOwnAddress(context: SwimStepContext): Uint8Array {
+export function getOwnGossipAddress(context: SwimStepContext): Uint8Array {
   return ipToBytes(context.draft.advertise.address)
 }
 
 /** Returns this node's address, port and name, as the source fields of a ping. */
 export function getPingSource(context: SwimStepContext): Pick<GossipPing, "sourceAddr" | "sourcePort" | "sourceNode"> {
   const { advertise, name } = context.draft
-  return { sourceAddr: getOwnAddress(context), sourcePort: advertise.port, sourceNode: name }
+  return { sourceAddr: getOwnGossipAddress(context), sourcePort: advertise.port, sourceNode: name }
 }
 
-export function takeNextSeqNo(context: SwimStepContext): number {
+export function takeNextPingSequenceNumber(context: SwimStepContext): number {
   context.draft.seqNo = (context.draft.seqNo + 1) >>> 0
   return context.draft.seqNo
 }
 
-export function setTimer(context: SwimStepContext, timer: string, afterMs: number): void {
+export function setSwimTimer(context: SwimStepContext, timer: string, afterMs: number): void {
   context.effects.push({ kind: "set-timer", timer, afterMs: Math.max(0, afterMs) })
 }
 
@@ -111,7 +111,7 @@ export function sendWithPiggybackedGossip(
 export function takePendingBroadcasts(context: SwimStepContext, usedBytes: number): Uint8Array[] {
   const { draft } = context
   const budget = draft.settings.udpBufferBytes - usedBytes - 2 - draft.overheadBytes
-  const taken = takeBroadcastBatch(
+  const taken = takeGossipBroadcastBatch(
     draft.queue,
     budget,
     computeRetransmitLimit(draft.settings.retransmitMult, draft.nodes.size),
@@ -143,7 +143,7 @@ export function shuffle(items: unknown[], random: RandomSource, count = items.le
 }
 
 export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as const
-export const listPushPullNodes = (context: SwimStepContext): PushPullMemberEntry[] =>
+export const listPushPullMemberEntries = (context: SwimStepContext): PushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
 /**

@@ -1,51 +1,51 @@
 import type { GossipUdpMessage } from "../../protocols/memberlist/message.ts"
 import { encodeCompoundMessage } from "../../protocols/memberlist/wrapping.ts"
-import { recordInboundGossip } from "./isolation.ts"
+import { recordGossipReceived } from "./isolation.ts"
 import {
   onAliveMessage,
   rejoinGossipCluster,
   onDeadMessage,
-  broadcastAlive,
+  broadcastAliveMessage,
   areOptionalBytesEqual,
   onSuspectMessage,
   onSuspicionTimeout,
 } from "./membership.ts"
 import {
-  onAck,
+  onGossipAck,
   onIndirectPing,
-  onNack,
-  onPing,
-  onProbeDeadline,
-  onProbeTick,
+  onGossipNack,
+  onGossipPing,
+  onSwimProbeDeadline,
+  onSwimProbeTick,
   onDirectPingTimeout,
   onIndirectPingTimer,
-  supportsChecksum,
+  supportsGossipChecksum,
 } from "./probe.ts"
 import {
   type SwimEffect,
   type GossipEndpoint,
-  getNodeEndpoint,
+  getNodeGossipEndpoint,
   type SwimEvent,
   isAliveOrSuspect,
   type RandomSource,
   type SwimState,
 } from "./state.ts"
 import {
-  requestCatchUpPushPull,
-  joinMissingPeers,
+  requestPushPullWithRevivedNode,
+  joinMissingGossipPeers,
   onGossipStreamReply,
   onGossipStreamRequest,
   setExpectedGossipPeers,
   onPushPullTick,
   startPushPullWith,
 } from "./sync.ts"
-import { onMemberCheckTimeout, startMemberCheck, startMemberCheckGracePeriod } from "./verify.ts"
+import { onMemberPingTimeout, startOnDemandMemberPing, startMemberPingGracePeriod } from "./verify.ts"
 import {
   createSwimStepContext,
   takePendingBroadcasts,
   completeGossipLeave,
   pickRandom,
-  setTimer,
+  setSwimTimer,
   type SwimStepContext,
 } from "./step-context.ts"
 
@@ -65,16 +65,16 @@ export function step(
       start(context)
       break
     case "packet":
-      recordInboundGossip(context)
+      recordGossipReceived(context)
       for (const message of event.messages) onMessage(context, message, event.from)
       syncWithReturnedNodes(state, context)
       break
     case "request":
-      recordInboundGossip(context)
+      recordGossipReceived(context)
       onGossipStreamRequest(context, event.exchange, event.message)
       break
     case "reply":
-      recordInboundGossip(context)
+      recordGossipReceived(context)
       onGossipStreamReply(context, event.exchange, event.message)
       break
     case "no-reply":
@@ -93,7 +93,7 @@ export function step(
       startPushPullWith(context, event.node)
       break
     case "verify":
-      startMemberCheck(context, event)
+      startOnDemandMemberPing(context, event)
       break
     case "leave":
       leave(context)
@@ -111,21 +111,21 @@ function syncWithReturnedNodes(before: SwimState, context: SwimStepContext): voi
     // The node's incarnation number was rejected as implausibly high. Ask that node directly, because such a number is trusted
     // only if it comes from the node itself.
     if (effect.kind === "refused" && effect.reason === "incarnation-too-high")
-      requestCatchUpPushPull(context, effect.node ?? "")
+      requestPushPullWithRevivedNode(context, effect.node ?? "")
     if (effect.kind !== "member-event" || effect.event !== "join") continue
-    if (before.nodes.get(effect.node.name)?.state === "dead") requestCatchUpPushPull(context, effect.node.name)
+    if (before.nodes.get(effect.node.name)?.state === "dead") requestPushPullWithRevivedNode(context, effect.node.name)
   }
 }
 
 function start(context: SwimStepContext): void {
   const { draft, nowMs, random } = context
   const { probeIntervalMs, gossipIntervalMs, pushPullIntervalMs } = draft.settings
-  broadcastAlive(context)
+  broadcastAliveMessage(context)
   draft.nextProbeMs = nowMs + probeIntervalMs
-  setTimer(context, "probe", probeIntervalMs)
+  setSwimTimer(context, "probe", probeIntervalMs)
   draft.nextGossipMs = nowMs + gossipIntervalMs
   // Jitter keeps nodes that started together from synchronizing at the same time.
-  if (pushPullIntervalMs > 0) setTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
+  if (pushPullIntervalMs > 0) setSwimTimer(context, "push-pull", pushPullIntervalMs * (1 + random.u32() / 2 ** 32))
 }
 
 /** Broadcasts this node's metadata if it has changed. */
@@ -133,19 +133,19 @@ function updateMeta(context: SwimStepContext, meta: Uint8Array): void {
   const { draft } = context
   if (areOptionalBytesEqual(draft.meta, meta)) return
   draft.meta = meta
-  if (draft.leaving === "no") broadcastAlive(context)
+  if (draft.leaving === "no") broadcastAliveMessage(context)
 }
 
 function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: GossipEndpoint): void {
   switch (message.kind) {
     case "ping":
-      return onPing(context, message, from)
+      return onGossipPing(context, message, from)
     case "indirect-ping":
       return onIndirectPing(context, message, from)
     case "ack":
-      return onAck(context, message)
+      return onGossipAck(context, message)
     case "nack":
-      return onNack(context, message)
+      return onGossipNack(context, message)
     case "alive":
       return onAliveMessage(context, message)
     case "suspect":
@@ -161,16 +161,16 @@ function onMessage(context: SwimStepContext, message: GossipUdpMessage, from: Go
 
 /** The handlers by timer name. For a name such as `suspicion/node-a`, the part after the slash is passed to the handler. */
 const timers: Readonly<Record<string, (context: SwimStepContext, nodeName: string) => void>> = {
-  probe: onProbeTick,
+  probe: onSwimProbeTick,
   "probe-timeout": onDirectPingTimeout,
-  "probe-deadline": onProbeDeadline,
+  "probe-deadline": onSwimProbeDeadline,
   gossip,
   "push-pull": onPushPullTick,
   suspicion: onSuspicionTimeout,
   relay: (context, seqNo) => onIndirectPingTimer(context, Number(seqNo)),
-  verify: (context, seqNo) => startMemberCheckGracePeriod(context, Number(seqNo)),
-  unverified: (context, seqNo) => onMemberCheckTimeout(context, Number(seqNo)),
-  join: joinMissingPeers,
+  verify: (context, seqNo) => startMemberPingGracePeriod(context, Number(seqNo)),
+  unverified: (context, seqNo) => onMemberPingTimeout(context, Number(seqNo)),
+  join: joinMissingGossipPeers,
   return: rejoinGossipCluster,
   leave: (context) => completeGossipLeave(context, false),
 }
@@ -189,7 +189,7 @@ function scheduleGossip(context: SwimStepContext): void {
   const passed = Math.max(0, Math.ceil((nowMs - draft.nextGossipMs) / gossipIntervalMs))
   draft.nextGossipMs += passed * gossipIntervalMs
   draft.isGossiping = true
-  setTimer(context, "gossip", draft.nextGossipMs - nowMs)
+  setSwimTimer(context, "gossip", draft.nextGossipMs - nowMs)
 }
 
 /** Sends queued broadcasts to a few random nodes, including recently dead ones, but not those that have left. */
@@ -207,7 +207,12 @@ function gossip(context: SwimStepContext): void {
     const messages = takePendingBroadcasts(context, 0)
     if (messages.length === 0) return
     const payload = encodeCompoundMessage(messages)
-    context.effects.push({ kind: "send", to: getNodeEndpoint(node), payload, hasChecksum: supportsChecksum(node) })
+    context.effects.push({
+      kind: "send",
+      to: getNodeGossipEndpoint(node),
+      payload,
+      hasChecksum: supportsGossipChecksum(node),
+    })
   }
 }
 
@@ -223,7 +228,7 @@ function leave(context: SwimStepContext): void {
   const self = draft.nodes.get(draft.name)
   if (self) onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: self.incarnation })
   const hasOtherMembers = [...draft.nodes.values()].some((node) => node.name !== draft.name && isAliveOrSuspect(node))
-  if (hasOtherMembers) setTimer(context, "leave", LEAVE_MS)
+  if (hasOtherMembers) setSwimTimer(context, "leave", LEAVE_MS)
   else completeGossipLeave(context, true)
 }
 

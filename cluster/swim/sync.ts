@@ -9,7 +9,7 @@ import { mergeRemoteMemberList } from "./membership.ts"
 import { isAddressedToSelf, onTcpPingResult } from "./probe.ts"
 import {
   type GossipEndpoint,
-  getNodeEndpoint,
+  getNodeGossipEndpoint,
   isAliveOrSuspect,
   type GossipJoinRound,
   swimLimits,
@@ -18,16 +18,16 @@ import {
 import {
   openGossipStream,
   pickRandom,
-  listPushPullNodes,
+  listPushPullMemberEntries,
   rejectGossipMessage,
-  setTimer,
+  setSwimTimer,
   type SwimStepContext,
 } from "./step-context.ts"
 
 /** Starts the periodic exchange of member lists (push/pull) with a random member. */
 export function onPushPullTick(context: SwimStepContext): void {
   const { draft, random } = context
-  setTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
+  setSwimTimer(context, "push-pull", computePushPullDelayMs(draft.settings.pushPullIntervalMs, draft.nodes.size))
   const others = [...draft.nodes.values()].filter((node) => node.state === "alive" && node.name !== draft.name)
   const [partner] = pickRandom(others, 1, random)
   if (partner) exchangeTables(context, partner)
@@ -47,7 +47,7 @@ const catchUpEveryMs = 1000
  * Starts a push/pull (full state exchange) with a node that was considered dead, because both nodes have probably missed
  * updates. These exchanges are rate-limited.
  */
-export function requestCatchUpPushPull(context: SwimStepContext, nodeName: string): void {
+export function requestPushPullWithRevivedNode(context: SwimStepContext, nodeName: string): void {
   const { draft, nowMs, random } = context
   if (nowMs < draft.nextCatchUpMs || random.u32() % Math.max(1, draft.nodes.size) >= catchUpMembers) return
   draft.nextCatchUpMs = nowMs + catchUpEveryMs
@@ -57,8 +57,8 @@ export function requestCatchUpPushPull(context: SwimStepContext, nodeName: strin
 const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
   openGossipStream(
     context,
-    { kind: "sync", peer: getNodeEndpoint(partner) },
-    getNodeEndpoint(partner),
+    { kind: "sync", peer: getNodeGossipEndpoint(partner) },
+    getNodeGossipEndpoint(partner),
     buildPushPull(context, false),
     context.draft.settings.tcpTimeoutMs,
   )
@@ -66,7 +66,7 @@ const exchangeTables = (context: SwimStepContext, partner: SwimNode): void =>
 const buildPushPull = (context: SwimStepContext, join: boolean): GossipPushPullMessage => ({
   kind: "push-pull",
   join,
-  nodes: listPushPullNodes(context),
+  nodes: listPushPullMemberEntries(context),
   userState: new Uint8Array(),
 })
 
@@ -133,7 +133,7 @@ export function checkGossipVersions(
   context: SwimStepContext,
   remoteMembers: readonly PushPullMemberEntry[],
 ): string | undefined {
-  const all = [...listPushPullNodes(context), ...remoteMembers]
+  const all = [...listPushPullMemberEntries(context), ...remoteMembers]
   for (const [label, at] of [
     ["protocol", 0],
     ["application", 3],
@@ -160,7 +160,7 @@ export function setExpectedGossipPeers(context: SwimStepContext, peers: readonly
   const known = new Set(draft.peers.map(toEndpointKey))
   draft.peers = peers.slice(0, swimLimits.peers)
   draft.failedRounds = 0
-  if (!draft.round) return joinMissingPeers(context)
+  if (!draft.round) return joinMissingGossipPeers(context)
   // Add new peers to the running round of join attempts, because the next round may be a minute away.
   const added = listMissingPeers(context).filter((peer) => !known.has(toEndpointKey(peer)))
   const { waiting, expected } = draft.round
@@ -171,13 +171,13 @@ const RETRY_MS = 1000
 /** The interval at which MetalLB's speakers retry missing peers. */
 const ROUND_MS = 60_000
 
-export function joinMissingPeers(context: SwimStepContext): void {
+export function joinMissingGossipPeers(context: SwimStepContext): void {
   const { draft } = context
   // This node has left temporarily to reset its incarnation number. Try to join again later.
-  if (draft.leaving === "away") return setTimer(context, "join", ROUND_MS)
+  if (draft.leaving === "away") return setSwimTimer(context, "join", ROUND_MS)
   if (draft.leaving !== "no" || draft.round) return
   const waiting = listMissingPeers(context)
-  if (waiting.length === 0) return setTimer(context, "join", ROUND_MS)
+  if (waiting.length === 0) return setSwimTimer(context, "join", ROUND_MS)
   draft.round = { waiting, active: 0, expected: waiting.length, joined: 0, errors: [] }
   advanceRound(context, draft.round)
 }
@@ -213,14 +213,14 @@ function advanceRound(context: SwimStepContext, round: GossipJoinRound): void {
   draft.failedRounds = joined < expected ? draft.failedRounds + 1 : 0
   const retryMs = Math.min(ROUND_MS, RETRY_MS * 2 ** Math.min(10, draft.failedRounds - 1))
   const delayMs = draft.failedRounds > 0 ? retryMs * (0.8 + (0.4 * random.u32()) / 2 ** 32) : ROUND_MS
-  setTimer(context, "join", delayMs)
+  setSwimTimer(context, "join", delayMs)
 }
 
 /** Returns the expected peers that are not members. */
 function listMissingPeers(context: SwimStepContext): GossipEndpoint[] {
   const { nodes, peers, advertise } = context.draft
   const taken = new Set(
-    [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeEndpoint(node))),
+    [...nodes.values()].filter(isAliveOrSuspect).map((node) => toEndpointKey(getNodeGossipEndpoint(node))),
   )
   taken.add(toEndpointKey(advertise))
   return peers.filter((peer) => !taken.has(toEndpointKey(peer)))

@@ -1,11 +1,11 @@
 import { ipToBytes } from "../../protocols/ip.ts"
 import type { GossipIndirectPing, GossipPing } from "../../protocols/memberlist/message.ts"
-import { type SwimEvent, getNodeEndpoint, swimLimits, type SwimNode } from "./state.ts"
+import { type SwimEvent, getNodeGossipEndpoint, swimLimits, type SwimNode } from "./state.ts"
 import {
-  takeNextSeqNo,
+  takeNextPingSequenceNumber,
   pickRandom,
   sendWithPiggybackedGossip,
-  setTimer,
+  setSwimTimer,
   getPingSource,
   type SwimStepContext,
 } from "./step-context.ts"
@@ -22,7 +22,7 @@ const readMs = 5
  * Checks whether a node responds now, by sending direct and indirect pings at once. The result does not affect membership.
  * `at` is the address to ping if the node is no longer in the member list.
  */
-export function startMemberCheck(
+export function startOnDemandMemberPing(
   context: SwimStepContext,
   { id, node: name, at, timeoutMs }: Extract<SwimEvent, { kind: "verify" }>,
 ): void {
@@ -30,10 +30,10 @@ export function startMemberCheck(
   const target: Target | undefined = draft.nodes.get(name) ?? (at && { addr: ipToBytes(at.address), port: at.port })
   if (!target || name === draft.name || draft.verifications.size >= swimLimits.verifications)
     return void context.effects.push({ kind: "verified", id, outcome: "unknown" })
-  const seqNo = takeNextSeqNo(context)
+  const seqNo = takeNextPingSequenceNumber(context)
   draft.verifications.set(seqNo, id)
   const ping: GossipPing = { kind: "ping", node: name, seqNo, ...getPingSource(context) }
-  sendWithPiggybackedGossip(context, getNodeEndpoint(target), ping)
+  sendWithPiggybackedGossip(context, getNodeGossipEndpoint(target), ping)
   const relays = [...draft.nodes.values()].filter(
     (node) => node.state === "alive" && node.name !== draft.name && node.name !== name,
   )
@@ -48,15 +48,15 @@ export function startMemberCheck(
     ...getPingSource(context),
   }
   for (const relay of pickRandom(relays, draft.settings.indirectChecks, context.random))
-    sendWithPiggybackedGossip(context, getNodeEndpoint(relay), indirect)
-  setTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
+    sendWithPiggybackedGossip(context, getNodeGossipEndpoint(relay), indirect)
+  setSwimTimer(context, `verify/${seqNo}`, timeoutMs - readMs)
 }
 
 /**
  * Reports a member as alive if the ack answers a pending check of that member (a `verify` request). Returns false for other
  * acks.
  */
-export function onMemberCheckAck(context: SwimStepContext, seqNo: number): boolean {
+export function onMemberPingAck(context: SwimStepContext, seqNo: number): boolean {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return false
   context.draft.verifications.delete(seqNo)
@@ -65,11 +65,11 @@ export function onMemberCheckAck(context: SwimStepContext, seqNo: number): boole
 }
 
 /** Waits a further `readMs` before a pinged member is reported as unresponsive, because its ack may be in the socket buffer. */
-export function startMemberCheckGracePeriod(context: SwimStepContext, seqNo: number): void {
-  if (context.draft.verifications.has(seqNo)) setTimer(context, `unverified/${seqNo}`, readMs)
+export function startMemberPingGracePeriod(context: SwimStepContext, seqNo: number): void {
+  if (context.draft.verifications.has(seqNo)) setSwimTimer(context, `unverified/${seqNo}`, readMs)
 }
 
-export function onMemberCheckTimeout(context: SwimStepContext, seqNo: number): void {
+export function onMemberPingTimeout(context: SwimStepContext, seqNo: number): void {
   const id = context.draft.verifications.get(seqNo)
   if (id === undefined) return
   context.draft.verifications.delete(seqNo)

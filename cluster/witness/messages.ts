@@ -9,7 +9,7 @@ export interface SplitBrainWitnessStore {
   readonly displayUrl: string
   /** Returns one response per request, in order. Rejects if the store fails. */
   exchange(
-    by: AddressClaimingNode,
+    by: SplitBrainWitnessNodeIdentity,
     requests: readonly SplitBrainWitnessRequest[],
   ): Promise<readonly SplitBrainWitnessResponse[]>
   /** Closes the connection without waiting. */
@@ -17,7 +17,7 @@ export interface SplitBrainWitnessStore {
 }
 
 /** The node on whose behalf addresses are claimed. */
-export interface AddressClaimingNode {
+export interface SplitBrainWitnessNodeIdentity {
   readonly node: string
   /** The MAC addresses that the node uses in its ARP and NDP announcements. */
   readonly macs: readonly string[]

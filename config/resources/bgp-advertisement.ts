@@ -1,8 +1,8 @@
-import { poolSelectionFields, celRule, selectorListField } from "./fields.ts"
-import { integerField, arrayField, objectField, stringField } from "./schema.ts"
+import { poolSelectionFieldSchemas, celRule, labelSelectorListSchema } from "./fields.ts"
+import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of a BGPAdvertisement's `spec`. */
-export const bgpAdvertisementSchema = objectField(
+export const bgpAdvertisementSchema = objectSchema(
   {
     description: "The pools to announce by BGP, with the peers and the route attributes.",
     "x-kubernetes-validations": [
@@ -13,26 +13,26 @@ export const bgpAdvertisementSchema = objectField(
     ],
   },
   {
-    aggregationLength: integerField({
+    aggregationLength: integerSchema({
       format: "int32",
       minimum: 1,
       default: 32,
       description: "IPv4 prefix length to announce; 32 announces each address by itself.",
     }),
-    aggregationLengthV6: integerField({
+    aggregationLengthV6: integerSchema({
       format: "int32",
       default: 128,
       description: "IPv6 prefix length to announce; 128 announces each address by itself.",
     }),
-    communities: arrayField(
-      stringField(),
+    communities: arraySchema(
+      stringSchema(),
       "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines.",
     ),
-    ...poolSelectionFields,
-    localPref: integerField({ format: "int32", description: "LOCAL_PREF of the routes; only iBGP peers see it." }),
-    nodeSelectors: selectorListField("Selects the nodes that announce. If empty, all nodes do."),
-    peers: arrayField(stringField(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),
-    serviceSelectors: selectorListField(
+    ...poolSelectionFieldSchemas,
+    localPref: integerSchema({ format: "int32", description: "LOCAL_PREF of the routes; only iBGP peers see it." }),
+    nodeSelectors: labelSelectorListSchema("Selects the nodes that announce. If empty, all nodes do."),
+    peers: arraySchema(stringSchema(), "The names of the BGPPeers to announce to. If empty, all peers get the routes."),
+    serviceSelectors: labelSelectorListSchema(
       "Only Services that match one of these label selectors are announced. Requires the default aggregation lengths.",
     ),
   },

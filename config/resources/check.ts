@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { TypedSchema } from "./schema.ts"
 
 /** A field that violates its schema. */
-export interface SchemaProblem {
+export interface SchemaViolation {
   /** The field, such as `spec.addresses[0]`. */
   readonly path: string
   /** The violated constraint, as the text that follows the field path in an error message, such as `must be a string`. */
@@ -28,8 +28,8 @@ function read<Value>(
   value: unknown,
   path: string,
   shouldCheckLimits: boolean,
-): Result<Value, readonly SchemaProblem[]> {
-  const problems: SchemaProblem[] = []
+): Result<Value, readonly SchemaViolation[]> {
+  const problems: SchemaViolation[] = []
   const found = visit(schema, value, path, shouldCheckLimits, problems)
   return problems.length > 0 ? err(problems) : ok(found as Value)
 }
@@ -40,7 +40,7 @@ function visit(
   found: unknown,
   path: string,
   shouldCheckLimits: boolean,
-  problems: SchemaProblem[],
+  problems: SchemaViolation[],
 ): unknown {
   if (problems.length >= maxProblems) return undefined
   // Webhooks parse large integers as BigInt. No field of a spec needs that precision.

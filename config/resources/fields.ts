@@ -1,19 +1,19 @@
-import { labelsField, arrayField, objectField, type CelRule, stringField } from "./schema.ts"
+import { stringMapSchema, arraySchema, objectSchema, type CelRule, stringSchema } from "./schema.ts"
 
 /** Schemas of fields that several custom resources share. */
 
 /** Schema of `metav1.LabelSelector`. It accepts any operator, so that `selector.ts` can give Kubernetes' error message. */
-export const selectorField = (description: string) =>
-  objectField(
+export const labelSelectorSchema = (description: string) =>
+  objectSchema(
     { description, "x-kubernetes-map-type": "atomic" },
     {
-      matchExpressions: arrayField(
-        objectField(
+      matchExpressions: arraySchema(
+        objectSchema(
           "One condition on a label.",
           {
-            key: stringField("The label's key."),
-            operator: stringField("In, NotIn, Exists or DoesNotExist."),
-            values: arrayField(stringField(), {
+            key: stringSchema("The label's key."),
+            operator: stringSchema("In, NotIn, Exists or DoesNotExist."),
+            values: arraySchema(stringSchema(), {
               description: "For In and NotIn, at least one value. For Exists and DoesNotExist, none.",
               "x-kubernetes-list-type": "atomic",
             }),
@@ -22,23 +22,26 @@ export const selectorField = (description: string) =>
         ),
         { description: "Label selector requirements. All of them must match.", "x-kubernetes-list-type": "atomic" },
       ),
-      matchLabels: labelsField("Labels that must all be present with these values."),
+      matchLabels: stringMapSchema("Labels that must all be present with these values."),
     },
   )
 
 /** Returns the schema of a list of label selectors, of which at least one must match. */
-export const selectorListField = (description: string) =>
-  arrayField(
-    selectorField("A label selector. All its requirements must match. An empty selector matches everything."),
+export const labelSelectorListSchema = (description: string) =>
+  arraySchema(
+    labelSelectorSchema("A label selector. All its requirements must match. An empty selector matches everything."),
     description,
   )
 
 /** The fields by which an advertisement selects pools. */
-export const poolSelectionFields = {
-  ipAddressPoolSelectors: selectorListField(
+export const poolSelectionFieldSchemas = {
+  ipAddressPoolSelectors: labelSelectorListSchema(
     "Selects the IPAddressPools to announce by label. If this and ipAddressPools are empty, all pools are announced.",
   ),
-  ipAddressPools: arrayField(stringField(), "The names of the IPAddressPools to announce. Unknown names are ignored."),
+  ipAddressPools: arraySchema(
+    stringSchema(),
+    "The names of the IPAddressPools to announce. Unknown names are ignored.",
+  ),
 }
 
 /** A CEL rule that the API server evaluates. */

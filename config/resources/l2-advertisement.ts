@@ -1,24 +1,24 @@
-import { poolSelectionFields, selectorField, selectorListField } from "./fields.ts"
-import { integerField, arrayField, objectField, stringField } from "./schema.ts"
+import { poolSelectionFieldSchemas, labelSelectorSchema, labelSelectorListSchema } from "./fields.ts"
+import { integerSchema, arraySchema, objectSchema, stringSchema } from "./schema.ts"
 
 /** The schema of an L2Advertisement's `spec`. */
-export const l2AdvertisementSchema = objectField(
+export const l2AdvertisementSchema = objectSchema(
   "The pools to announce by ARP and NDP, with the nodes and interfaces.",
   {
-    interfaces: arrayField(
-      stringField(),
+    interfaces: arraySchema(
+      stringSchema(),
       "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
     ),
-    ...poolSelectionFields,
-    nodeSelectors: selectorListField("Selects the nodes that may announce. If empty, all nodes may."),
-    preferredNodeSelectors: arrayField(
-      objectField(
+    ...poolSelectionFieldSchemas,
+    nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce. If empty, all nodes may."),
+    preferredNodeSelectors: arraySchema(
+      objectSchema(
         "A label selector for nodes that are preferred in the election, with a weight.",
         {
-          preference: selectorField(
+          preference: labelSelectorSchema(
             "Selects the preferred nodes by label. An empty selector matches every node that may announce.",
           ),
-          weight: integerField({
+          weight: integerSchema({
             format: "int32",
             minimum: 1,
             maximum: 100,
@@ -30,7 +30,7 @@ export const l2AdvertisementSchema = objectField(
       ),
       "The nodes to prefer in the election. The eligible node with the highest total weight announces.",
     ),
-    serviceSelectors: selectorListField(
+    serviceSelectors: labelSelectorListSchema(
       "Only Services that match one of these label selectors are announced. If empty, all Services are.",
     ),
   },

@@ -54,17 +54,17 @@ const toOptions = (details: SchemaDetails): SchemaOptions =>
   typeof details === "string" ? { description: details } : details
 
 /** Returns the schema of a string. */
-export const stringField = (details: SchemaDetails = {}): TypedSchema<string> => ({
+export const stringSchema = (details: SchemaDetails = {}): TypedSchema<string> => ({
   type: "string",
   ...toOptions(details),
 })
 /** Returns the schema of a boolean. */
-export const booleanField = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
+export const booleanSchema = (details: SchemaDetails = {}): TypedSchema<boolean> => ({
   type: "boolean",
   ...toOptions(details),
 })
 /** Returns the schema of an integer. */
-export const integerField = (details: SchemaDetails = {}): TypedSchema<number> => ({
+export const integerSchema = (details: SchemaDetails = {}): TypedSchema<number> => ({
   type: "integer",
   ...toOptions(details),
 })
@@ -73,13 +73,13 @@ export const integerField = (details: SchemaDetails = {}): TypedSchema<number> =
  * Returns the schema of a string enum. Its TypeScript type is `string`, because `validateSchemaTypes` does not check the allowed
  * values.
  */
-export const enumField = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
+export const enumSchema = (details: SchemaOptions & Required<Pick<SchemaOptions, "enum">>): TypedSchema<string> => ({
   ...details,
   type: "string",
 })
 
 /** Returns the schema of an array of `items`. */
-export const arrayField = <Item>(
+export const arraySchema = <Item>(
   items: TypedSchema<Item>,
   details: SchemaDetails = {},
 ): TypedSchema<readonly Item[]> => ({
@@ -89,10 +89,10 @@ export const arrayField = <Item>(
 })
 
 /** Returns the schema of a map from strings to strings, such as a set of labels. */
-export const labelsField = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
+export const stringMapSchema = (details: SchemaDetails = {}): TypedSchema<Readonly<Record<string, string>>> => ({
   type: "object",
   ...toOptions(details),
-  additionalProperties: stringField(),
+  additionalProperties: stringSchema(),
 })
 
 type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
@@ -103,7 +103,7 @@ type ValueOf<Of extends SchemaFields, Needed extends keyof Of> = Flat<
 type Flat<Type> = { [Name in keyof Type]: Type[Name] }
 
 /** An object with these fields. Those that `required` does not name may be absent. */
-export const objectField = <Of extends SchemaFields, Needed extends keyof Of & string = never>(
+export const objectSchema = <Of extends SchemaFields, Needed extends keyof Of & string = never>(
   details: SchemaDetails,
   properties: Of,
   required: readonly Needed[] = [],

@@ -8,7 +8,7 @@ import { l2AdvertisementSchema } from "./l2-advertisement.ts"
 import type { TypedSchema } from "./schema.ts"
 
 /** The schema of each kind's `spec`, in the version that is read. */
-export const specSchemas: Readonly<Record<ConfigurationKind, TypedSchema<Readonly<Record<string, unknown>>>>> = {
+export const specSchemasByKind: Readonly<Record<ConfigurationKind, TypedSchema<Readonly<Record<string, unknown>>>>> = {
   IPAddressPool: ipAddressPoolSchema,
   L2Advertisement: l2AdvertisementSchema,
   BGPAdvertisement: bgpAdvertisementSchema,

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from "../../common/result.ts"
 
 /** The definition of a daemon's command-line flag. */
-export interface Flag {
+export interface CommandLineFlag {
   readonly name: string
   /** Another name of the same flag. */
   readonly alias?: string
@@ -13,10 +13,12 @@ export interface Flag {
 }
 
 /** A flag whose type is inferred from its default value. A flag without a default is a string flag that defaults to "". */
-export type FlagDefinition = Omit<Flag, "kind" | "default"> & { readonly default?: string | number | boolean }
+export type FlagDefinition = Omit<CommandLineFlag, "kind" | "default"> & {
+  readonly default?: string | number | boolean
+}
 
 /** Converts flag definitions to flags. Each flag's type is inferred from its default value, which is then stored as text. */
-export const defineFlags = (definitions: readonly FlagDefinition[]): readonly Flag[] =>
+export const defineFlags = (definitions: readonly FlagDefinition[]): readonly CommandLineFlag[] =>
   definitions.map(({ default: value = "", ...flag }) => ({
     ...flag,
     kind: typeof value === "number" ? "number" : typeof value === "boolean" ? "boolean" : "text",
@@ -35,7 +37,7 @@ export interface FlagValues {
  * `=`. The error names the flag.
  */
 export function parseFlags(
-  flags: readonly Flag[],
+  flags: readonly CommandLineFlag[],
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): Result<FlagValues, string> {
@@ -86,13 +88,13 @@ function parseBoolean(text: string): boolean | undefined {
   return undefined
 }
 
-function suggestFlag(name: string, flags: readonly Flag[]): string {
+function suggestFlag(name: string, flags: readonly CommandLineFlag[]): string {
   const similar = flags.find((flag) => flag.name.startsWith(name) || name.startsWith(flag.name))
   return similar ? ` (did you mean -${similar.name}?)` : ""
 }
 
 /** Formats the flags for `--help`, with defaults and environment variables. */
-export function formatFlagHelp(flags: readonly Flag[]): string {
+export function formatFlagHelp(flags: readonly CommandLineFlag[]): string {
   const lines = flags.flatMap((flag) => {
     const kind = flag.kind === "boolean" ? "" : ` ${flag.kind}`
     const notes = [

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { FrrBackendApi, FrrStatus, FrrSessionStatus } from "../../config/frr-host.ts"
-import type { ClientClock } from "../../kubernetes/client/time.ts"
-import { type FrrConfiguration, formatNeighbourId, listRouterPrefixes } from "../../protocols/frr/configuration.ts"
+import type { ApiClientClock } from "../../kubernetes/client/time.ts"
+import { type FrrConfiguration, formatFrrNeighborId, listFrrRouterPrefixes } from "../../protocols/frr/configuration.ts"
 import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
@@ -26,7 +26,7 @@ export interface FrrSidecarOptions {
   /** Runs a command on bgpd's VTY socket. */
   readonly query: (command: string) => Promise<Result<string, string>>
   readonly log: Log
-  readonly time: ClientClock
+  readonly time: ApiClientClock
 }
 
 export interface FrrSidecarClient extends FrrBackendApi {
@@ -138,7 +138,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
     const response = await query(showBgpNeighborsCommand)
     if (response.ok)
       sessions = new Map(
-        parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatNeighbourId(at, vrf), session]),
+        parseFrrNeighbors(response.value).map(({ at, vrf, session }) => [formatFrrNeighborId(at, vrf), session]),
       )
     else {
       sessions = new Map()
@@ -159,7 +159,7 @@ export function createFrrSidecarClient(options: FrrSidecarOptions): FrrSidecarCl
   function publish(): void {
     const status: FrrStatus = omitUndefined({
       sessions: queryError === undefined ? sessions : listUnknownSessions(desired, queryError),
-      announced: new Set(active?.routers.flatMap((router) => listRouterPrefixes(router))),
+      announced: new Set(active?.routers.flatMap((router) => listFrrRouterPrefixes(router))),
       problem,
     })
     if (isDeepStrictEqual(status, lastPublished)) return
@@ -199,7 +199,7 @@ const listUnknownSessions = (
   new Map(
     desired?.routers.flatMap(({ vrf, neighbours }) =>
       neighbours.map(({ at }) => [
-        formatNeighbourId(at, vrf),
+        formatFrrNeighborId(at, vrf),
         { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,
       ]),
     ),

@@ -6,7 +6,7 @@ interface PendingBody {
   drop: (() => void) | undefined
 }
 
-export interface RequestBody {
+export interface BufferedHttpRequestBody {
   readonly text: string
   /** Stops counting this body against the memory limit for all request bodies. Call it after handling the request. */
   readonly release: () => void
@@ -32,7 +32,7 @@ export class RequestBodyReader {
   }
 
   /** Reads a request body. If the body is dropped or the client disconnects, closes the connection and returns undefined. */
-  read(request: IncomingMessage): Promise<RequestBody | undefined> {
+  read(request: IncomingMessage): Promise<BufferedHttpRequestBody | undefined> {
     return new Promise((resolve) => {
       const parts: Buffer[] = []
       const body: PendingBody = { bytes: 0, drop: () => abort() }

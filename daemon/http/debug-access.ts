@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from "node:crypto"
 import { createTokenAuthorizer } from "../../kubernetes/client/access.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
-import { debugTokenAudience } from "../../kubernetes/client/debug-token.ts"
+import { speakerDebugTokenAudience } from "../../kubernetes/client/debug-token.ts"
 import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
@@ -12,10 +12,10 @@ import { type HttpHandler, textResponse } from "./serve.ts"
 export function requireDebugToken(cluster: ApiServerClient, namespace: string): HttpHandler {
   const review = createTokenAuthorizer({
     cluster,
-    audience: debugTokenAudience,
+    audience: speakerDebugTokenAudience,
     user: `system:serviceaccount:${namespace}:default`,
   })
-  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${debugTokenAudience}`
+  const hint = `Set TROUPE_TOKEN to the output of: kubectl -n ${namespace} create token default --audience=${speakerDebugTokenAudience}`
   return async ({ method, header }) => {
     const authorization = header("authorization")
     if (method !== "POST" || isPodToken(authorization)) return undefined

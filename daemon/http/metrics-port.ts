@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto"
-import { sleep, systemClock, type ClientClock } from "../../kubernetes/client/time.ts"
+import { sleep, systemClock, type ApiClientClock } from "../../kubernetes/client/time.ts"
 import type { TokenAuthorizer } from "../../kubernetes/client/access.ts"
 import { dayMs, type CertificateWithKey } from "../../kubernetes/certificates/certificates.ts"
-import { issueSelfSignedInSubprocess } from "../../kubernetes/certificates/subprocess.ts"
+import { issueSelfSignedCertInSubprocess } from "../../kubernetes/certificates/subprocess.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
 import type { TlsSettings } from "../flags/tls.ts"
@@ -20,7 +20,7 @@ export interface MetricsServerOptions {
   /** Handlers that need no authorization. */
   readonly others?: readonly HttpHandler[]
   readonly log: Log
-  readonly time?: ClientClock
+  readonly time?: ApiClientClock
 }
 
 /** Serves `/metrics` in Prometheus' text format. Concurrent requests share one scrape. */
@@ -45,7 +45,7 @@ export async function startMetricsServer({
 }: MetricsServerOptions): Promise<Result<HttpServer, string>> {
   const pair = certDirectory === "" ? await issueSelfSigned(time) : readCertificateFiles(certDirectory)
   if (!pair.ok) return pair
-  const handlers = [authorizeMetrics(port.access, port.metrics, port.log), ...(port.others ?? [])]
+  const handlers = [requireMetricsAuthorization(port.access, port.metrics, port.log), ...(port.others ?? [])]
   const served = await serveHttp({ host: port.host, port: port.port, tls: { settings, pair: pair.value } }, handlers)
   if (!served.ok) return served
   const server = served.value
@@ -73,7 +73,7 @@ function renewSelfSigned(
   first: CertificateWithKey,
   onRenewed: (pair: CertificateWithKey) => void,
   log: Log,
-  time: ClientClock,
+  time: ApiClientClock,
 ): CertificateWatcher {
   const stopped = new AbortController()
   async function run(): Promise<void> {
@@ -92,16 +92,16 @@ function renewSelfSigned(
   return { stop: async () => stopped.abort() }
 }
 
-async function issueSelfSigned(time: ClientClock): Promise<Result<CertificateWithKey, string>> {
+async function issueSelfSigned(time: ApiClientClock): Promise<Result<CertificateWithKey, string>> {
   try {
-    return ok(await issueSelfSignedInSubprocess(time.wallMs()))
+    return ok(await issueSelfSignedCertInSubprocess(time.wallMs()))
   } catch (error) {
     return err(`no certificate: ${error instanceof Error ? error.message : "unknown error"}`)
   }
 }
 
 /** Requires authorization for `/metrics`. Other paths go to the next handler. */
-export function authorizeMetrics(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
+export function requireMetricsAuthorization(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
   let lastLoggedReason = ""
   return async (request) => {
     if (request.path !== "/metrics") return undefined

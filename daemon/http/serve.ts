@@ -76,11 +76,11 @@ export type HttpListenAddress =
       readonly port: number
       readonly tls?: ServerTlsConfig
       /** The limits for request bodies. If they are absent, requests with a body are refused. */
-      readonly bodies?: RequestBodyPolicy
+      readonly bodies?: HttpRequestBodyPolicy
     }
   | { readonly socket: string }
 
-export interface RequestBodyPolicy {
+export interface HttpRequestBodyPolicy {
   /** Maximum size of one body. */
   readonly limitBytes: number
   /** Maximum total size of all bodies that are being received or handled. */
@@ -185,7 +185,7 @@ const hasBody = ({ headers }: http.IncomingMessage): boolean =>
 function checkHead(
   request: http.IncomingMessage,
   head: HttpRequestHead,
-  rules: RequestBodyPolicy | undefined,
+  rules: HttpRequestBodyPolicy | undefined,
 ): HttpHandlerResponse | undefined {
   const early = rules?.refuse?.(head)
   if (early !== undefined || !hasBody(request)) return early

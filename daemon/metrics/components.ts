@@ -8,7 +8,7 @@ import {
 import type { GossipCounters } from "../../cluster/messages.ts"
 
 /** Exports the metrics of the event history: its size, and the number of recorded and lost entries. */
-export function exportHistoryMetrics(
+export function exportEventHistoryMetrics(
   exporter: MetricsExporter,
   { entries, characters, written, lost }: HistoryMetrics,
 ): void {
@@ -41,7 +41,7 @@ export function exportGossipMetrics(exporter: MetricsExporter, counters: GossipC
 }
 
 /** Exports the number of requests to run diagnostic probes, by outcome. */
-export function exportProbeRequestMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
+export function exportDiagnosticProbeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
   exporter.counter("troupe_probe_requests_total", "Probe requests, by outcome", ["outcome"], samples)
 }
 

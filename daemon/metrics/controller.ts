@@ -1,4 +1,4 @@
-import type { AllocatorMetrics, StatusWriterMetrics } from "../../actors/allocator/messages.ts"
+import type { AllocatorMetrics, ServiceStatusWriterMetrics } from "../../actors/allocator/messages.ts"
 import {
   type MetricsExporter,
   type MetricSamples,
@@ -12,14 +12,14 @@ import type { WorkQueueMetrics } from "./work.ts"
 /** Metrics that only the leading controller has. */
 export interface ActiveControllerMetrics {
   readonly allocator: AllocatorMetrics
-  readonly writer: StatusWriterMetrics
+  readonly writer: ServiceStatusWriterMetrics
 }
 
 /**
  * Returns the metrics of the controller's work queues. Each queue is named after the MetalLB controller that does the same work.
  * The queue for status writes exists only in Troupe.
  */
-export const listControllerWorkQueues = ({
+export const listControllerQueueMetrics = ({
   allocator: { deciding, configuring },
   writer,
 }: ActiveControllerMetrics): readonly WorkQueueMetrics[] => [

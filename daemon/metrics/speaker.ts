@@ -77,7 +77,7 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
 }
 
 /** Returns the metrics of the speaker's work queues. Each queue is named after the MetalLB controller that does the same work. */
-export function listSpeakerWorkQueues({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
+export function listSpeakerQueueMetrics({ deciding, configuring }: SpeakerMetrics): readonly WorkQueueMetrics[] {
   return [
     ...(deciding ? [{ name: "service", counts: deciding, workers: 1 }] : []),
     ...(configuring ? [{ name: "bgppeer", counts: configuring, workers: 1, isUnqueued: true }] : []),

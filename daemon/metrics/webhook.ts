@@ -5,17 +5,17 @@ import type { HttpHandlerResponse, HttpHandler, HttpRequestHead } from "../http/
 /** The histogram buckets for webhook latency, in seconds. They are Prometheus' default buckets, as in controller-runtime. */
 const bounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-export interface InstrumentedWebhooks {
+export interface WebhookHandlersWithMetrics {
   readonly handler: HttpHandler
   readonly refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined
   readonly exportMetrics: (exporter: MetricsExporter) => void
 }
 
 /** Wraps the webhook handlers with controller-runtime's metrics. Unknown paths are not counted. */
-export function instrumentWebhooks(
+export function wrapWebhooksWithMetrics(
   handle: HttpHandler,
   refuse: (head: HttpRequestHead) => HttpHandlerResponse | undefined,
-): InstrumentedWebhooks {
+): WebhookHandlersWithMetrics {
   const inFlight = new Map<string, number>()
   const requests = new Map<string, Map<number, number>>()
   const seconds = new Map<string, ReturnType<typeof createHistogram>>()

@@ -2,8 +2,8 @@ import {
   type AddressConflictDetectorConfig,
   addressConflictDetectorActor,
 } from "../../actors/address-probe/conflict-detector.ts"
-import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
+import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
-export type AddressProbeThreadConfig = AddressConflictDetectorConfig & PacketThreadConfig
+export type AddressProbeThreadConfig = AddressConflictDetectorConfig & PacketSocketThreadConfig
 
-runActorInPacketThread(addressConflictDetectorActor)
+runActorInPacketSocketThread(addressConflictDetectorActor)

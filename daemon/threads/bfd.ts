@@ -1,11 +1,11 @@
 import { bfdActor } from "../../actors/bfd/bfd.ts"
 import { createDatagramSocketApi } from "../../io/udp-socket.ts"
 import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
-import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
+import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
-export type BfdThreadConfig = PacketThreadConfig & RealTimeThreadConfig
+export type BfdThreadConfig = PacketSocketThreadConfig & RealTimeThreadConfig
 
-runActorInPacketThread(bfdActor, (loop, config) => ({
+runActorInPacketSocketThread(bfdActor, (loop, config) => ({
   datagrams: createDatagramSocketApi(loop),
   realTime: createRealTimePriorityToggle(config, loop),
 }))

@@ -5,7 +5,7 @@ import { createKernelRoutingApi } from "../../io/routing.ts"
 import { sendIcmpv6ToAllNodes } from "../../io/link-messages.ts"
 import { nativeTcpSocketApi } from "../../io/tcp-socket.ts"
 import { createTcpConnector, createTcpListenFunction } from "../../supervision/real-tcp.ts"
-import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
@@ -22,7 +22,7 @@ const network = {
 runActorInThisThread(bgpActor, {
   environment() {
     enablePermittedCapabilities()
-    return createRealEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })
+    return createRealActorEnvironment({ network, routing: createKernelRoutingApi(kernelRouteProtocolId) })
   },
   log: (_, config: BgpThreadConfig) => createThreadLogger(config),
 })

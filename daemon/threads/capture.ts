@@ -1,6 +1,6 @@
 import { type FrameCaptureConfig, frameCaptureActor } from "../../actors/capture/capture.ts"
-import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
+import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
-export type CaptureThreadConfig = FrameCaptureConfig & PacketThreadConfig
+export type PacketCaptureThreadConfig = FrameCaptureConfig & PacketSocketThreadConfig
 
-runActorInPacketThread(frameCaptureActor)
+runActorInPacketSocketThread(frameCaptureActor)

@@ -1,12 +1,12 @@
 import { gossipActor } from "../../cluster/gossip.ts"
 import type { GossipConfig } from "../../cluster/gossip-config.ts"
-import { createRealEnvironment } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 export type GossipThreadConfig = GossipConfig & CommonThreadConfig
 
 runActorInThisThread(gossipActor, {
-  environment: () => createRealEnvironment(),
+  environment: () => createRealActorEnvironment(),
   log: (_, config: GossipThreadConfig) => createThreadLogger(config),
 })

@@ -1,7 +1,7 @@
 import { type Layer2Config, layer2Actor } from "../../actors/layer2/layer2.ts"
 import { createRealTimePriorityToggle, type RealTimeThreadConfig } from "./real-time.ts"
-import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
+import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
-export type Layer2ThreadConfig = Layer2Config & PacketThreadConfig & RealTimeThreadConfig
+export type Layer2ThreadConfig = Layer2Config & PacketSocketThreadConfig & RealTimeThreadConfig
 
-runActorInPacketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimePriorityToggle(config, loop) }))
+runActorInPacketSocketThread(layer2Actor, (loop, config) => ({ realTime: createRealTimePriorityToggle(config, loop) }))

@@ -2,12 +2,12 @@ import { enablePermittedCapabilities } from "../../io/capabilities.ts"
 import { createPacketSocketApi } from "../../io/packet-port.ts"
 import { createPollLoop, type PollLoop } from "../../io/poll-loop.ts"
 import type { Actor } from "../../supervision/actor.ts"
-import { createRealEnvironment, type EnvironmentOverrides } from "../../supervision/real-environment.ts"
+import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../supervision/thread.ts"
 import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
-export interface PacketThreadConfig extends CommonThreadConfig {
+export interface PacketSocketThreadConfig extends CommonThreadConfig {
   /**
    * The table of this thread's open file descriptors, from `createFileDescriptorTable()`. If the thread crashes, the thread that
    * replaces it closes them.
@@ -19,17 +19,17 @@ export interface PacketThreadConfig extends CommonThreadConfig {
  * Runs an actor as the top-level actor of this worker thread, with an event loop that supports raw packet sockets. `extend`
  * returns additions to the actor's environment.
  */
-export function runActorInPacketThread<Config, State, Message>(
+export function runActorInPacketSocketThread<Config, State, Message>(
   actor: Actor<Config, State, Message>,
-  extend?: (loop: PollLoop, config: PacketThreadConfig) => EnvironmentOverrides,
+  extend?: (loop: PollLoop, config: PacketSocketThreadConfig) => ActorEnvironmentOverrides,
 ): void {
-  runActorInThisThread<Config & PacketThreadConfig, State, Message>(actor, {
+  runActorInThisThread<Config & PacketSocketThreadConfig, State, Message>(actor, {
     environment(config) {
       enablePermittedCapabilities()
       const loop = createPollLoop(config.descriptors)
       const { timers, immediate } = loop
       const packets = createPacketSocketApi(loop)
-      return createRealEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })
+      return createRealActorEnvironment({ timers, immediate, packets, ...extend?.(loop, config) })
     },
     log: (_, config) => createThreadLogger(config),
   })

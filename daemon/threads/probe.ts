@@ -1,7 +1,7 @@
 import { type ProbeThreadActorConfig, probeThreadActor } from "../../actors/probe/observer.ts"
 import { hostNetworkReader } from "../../io/host.ts"
-import { type PacketThreadConfig, runActorInPacketThread } from "./packet-thread.ts"
+import { type PacketSocketThreadConfig, runActorInPacketSocketThread } from "./packet-thread.ts"
 
-export type DiagnosticProbeThreadConfig = ProbeThreadActorConfig & PacketThreadConfig
+export type DiagnosticProbeThreadConfig = ProbeThreadActorConfig & PacketSocketThreadConfig
 
-runActorInPacketThread(probeThreadActor, () => ({ host: hostNetworkReader }))
+runActorInPacketSocketThread(probeThreadActor, () => ({ host: hostNetworkReader }))

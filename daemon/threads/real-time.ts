@@ -4,14 +4,15 @@ import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** Configuration of a time-critical thread. */
 export interface RealTimeThreadConfig extends CommonThreadConfig {
-  /** Counts how often the thread has lost its real-time priority. It is created by `createRealTimeDemotionCounter`. */
+  /** Counts how often the thread has lost its real-time priority. It is created by `createThreadPriorityLossCounter`. */
   readonly stepDowns?: SharedArrayBuffer
 }
 
 /** Creates a shared counter of how often a worker thread has lost its real-time priority. The main thread reads it. */
-export const createRealTimeDemotionCounter = (): SharedArrayBuffer =>
+export const createThreadPriorityLossCounter = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)
-export const readRealTimeDemotions = (counter: SharedArrayBuffer): number => Atomics.load(new Int32Array(counter), 0)
+export const readThreadPriorityLossCount = (counter: SharedArrayBuffer): number =>
+  Atomics.load(new Int32Array(counter), 0)
 
 /** Returns a function that turns real-time scheduling of this thread on or off. It has no effect without CAP_SYS_NICE. */
 export function createRealTimePriorityToggle(

@@ -36,8 +36,8 @@ export function openSplitBrainWitness(
     const ca = readFlagFile(flags, "witness-ca-file")
     const withCredentials = parseSplitBrainWitnessUrl(text, omitUndefined({ prefix, password, ca }))
     if (!withCredentials.ok) throw new Error(withCredentials.error)
-    const { openRedisWitnessStore } = await import("./redis-store.ts")
-    return openRedisWitnessStore(withCredentials.value)
+    const { openRedisSplitBrainStore } = await import("./redis-store.ts")
+    return openRedisSplitBrainStore(withCredentials.value)
   }
   return { store: openLazily(address.value.displayUrl, open), onSplit }
 }

@@ -1,14 +1,14 @@
 import type { Redis, RedisOptions } from "ioredis"
 import type {
-  AddressClaimingNode,
+  SplitBrainWitnessNodeIdentity,
   SplitBrainWitnessResponse,
   SplitBrainWitnessClaim,
   SplitBrainWitnessRequest,
   SplitBrainWitnessStore,
 } from "../../cluster/witness/messages.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { addressClaimLuaScript } from "./script.ts"
-import type { SplitBrainWitnessAddress } from "./address.ts"
+import { redisAddressClaimLuaScript } from "./script.ts"
+import type { SplitBrainRedisConnectionInfo } from "./address.ts"
 
 const addressesPerScript = 64
 /**
@@ -24,11 +24,11 @@ const reconnectMs = { first: 200, max: 10_000 }
  * Creates a client for the Redis server that detects split brains, and loads ioredis on demand. While the client is
  * disconnected, requests fail at once instead of being queued, because the caller retries.
  */
-export async function openRedisWitnessStore({
+export async function openRedisSplitBrainStore({
   displayUrl,
   prefix,
   ...connection
-}: SplitBrainWitnessAddress): Promise<SplitBrainWitnessStore> {
+}: SplitBrainRedisConnectionInfo): Promise<SplitBrainWitnessStore> {
   const { Redis } = await import("ioredis")
   const options = {
     ...connection,
@@ -55,7 +55,7 @@ export async function openRedisWitnessStore({
     if (redis.status !== "ready") throw new Error(lastError)
   }
   const runScripts = async (
-    claimant: AddressClaimingNode,
+    claimant: SplitBrainWitnessNodeIdentity,
     queries: readonly SplitBrainWitnessRequest[],
   ): Promise<readonly SplitBrainWitnessResponse[]> => {
     await ensureConnected()
@@ -65,7 +65,7 @@ export async function openRedisWitnessStore({
     const batches = Array.from({ length: Math.ceil(queries.length / addressesPerScript) }, async (_, i) => {
       const batch = queries.slice(i * addressesPerScript, (i + 1) * addressesPerScript)
       const { keys, args } = buildScriptArguments(prefix, claimant, batch)
-      return parseResponses(await redis.eval(addressClaimLuaScript, keys.length, ...keys, ...args), batch.length)
+      return parseResponses(await redis.eval(redisAddressClaimLuaScript, keys.length, ...keys, ...args), batch.length)
     })
     return (await Promise.all(batches)).flat()
   }
@@ -82,7 +82,7 @@ export async function openRedisWitnessStore({
 
 function buildScriptArguments(
   prefix: string,
-  { node, macs, ttlMs }: AddressClaimingNode,
+  { node, macs, ttlMs }: SplitBrainWitnessNodeIdentity,
   queries: readonly SplitBrainWitnessRequest[],
 ) {
   const keys = queries.flatMap(({ ip }) => [`${prefix}claims:${ip}`, `${prefix}epoch:${ip}`])

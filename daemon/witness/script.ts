@@ -6,7 +6,7 @@
  * A renewal keeps the epoch. It also keeps `since`, unless half of the TTL has passed. If Redis loses the counter, counting
  * resumes from the epochs that the nodes send.
  */
-export const addressClaimLuaScript = `
+export const redisAddressClaimLuaScript = `
 local node, macs, ttl, counterTtl = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)

@@ -25,7 +25,7 @@ export interface AddressReservation {
 export type PoolReservations = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */
-export interface AddressCandidate extends AddressReservation {
+export interface AllocationCandidateAddress extends AddressReservation {
   readonly address: Ip
 }
 

@@ -14,7 +14,7 @@ function addUse(uses: Map<Ip, string>, addresses: readonly (string | undefined)[
 }
 
 /** Finds the addresses of nodes and BGP peers, and the network and broadcast addresses of their subnets. */
-export function findAddressesInConfiguration({ nodes, peers, pools }: ConfigurationFacts): AddressesInUse {
+export function findNodeAndPeerAddressesInUse({ nodes, peers, pools }: ConfigurationFacts): AddressesInUse {
   const uses = new Map<Ip, string>()
   for (const { name, spec } of peers) {
     addUse(uses, [spec.peerAddress], `the address of BGPPeer ${name}`)
@@ -39,7 +39,7 @@ export function findAddressesInConfiguration({ nodes, peers, pools }: Configurat
  * Finds the addresses of a Service that this controller did not assign: cluster IPs, external IPs, and addresses from another
  * load balancer. `loadBalancerClass` is this controller's class, or empty if it has none.
  */
-export function findAddressesInServices(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
+export function findServiceAddressesNotFromPools(service: ServiceFacts, loadBalancerClass: string): AddressesInUse {
   const { key, clusterIPs, externalIPs = [], ingress } = service
   const uses = new Map<Ip, string>()
   addUse(uses, clusterIPs, `the cluster IP of Service ${key}`)

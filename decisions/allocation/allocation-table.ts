@@ -53,7 +53,7 @@ export function handlePoolAllocationRequest(
 }
 
 /** Returns the Service's addresses in all pools, after the requested pool has assigned `addresses` to it. */
-export function applyPoolGrant(
+export function mergeAddressesAssignedByPool(
   before: MultiPoolAddressAssignment | undefined,
   { pool, terms, otherPool }: PoolAllocationRequest,
   addresses: readonly Ip[],
@@ -87,7 +87,7 @@ export class AllocationTable {
     if (!response.ok || request.dryRun) return response
     const { key } = request.terms
     const before = this.#assignments.get(key)
-    const after = applyPoolGrant(before, request, response.value)
+    const after = mergeAddressesAssignedByPool(before, request, response.value)
     for (const pool of before?.byPool.keys() ?? [])
       if (!after.byPool.has(pool)) this.#allocators.get(pool)?.release(key)
     this.#assignments.set(key, after)

@@ -2,7 +2,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, type Ip, getIpFamily } from "../../protocols/ip.ts"
-import { type AddressCandidate, compareAddressCandidates } from "./address-candidate.ts"
+import { type AllocationCandidateAddress, compareAddressCandidates } from "./address-candidate.ts"
 import type { AllocationRequest, PoolAllocationResponse } from "./allocation-table.ts"
 import { checkPoolAccess } from "./compatibility.ts"
 import type { AllocationContext } from "./outcome.ts"
@@ -14,13 +14,13 @@ import { canUseTwoPools, parseCurrentAddresses } from "./request.ts"
 export type AllocationGenerator<T> = Generator<AllocationRequest, T, PoolAllocationResponse>
 
 /** Addresses that a Service was granted. `pool` is the pool's name, or two names separated by a comma. */
-export interface AddressGrant {
+export interface GrantedAddresses {
   readonly addresses: readonly Ip[]
   readonly pool: string
 }
 
 /** The granted addresses, or the reason for the refusal. */
-export type AddressGrantResult = Result<AddressGrant, AllocationRefusal>
+export type AddressGrantResult = Result<GrantedAddresses, AllocationRefusal>
 
 /** Groups addresses by pool. Fails if an address is in no pool, or if the Service may not use these pools. */
 export function groupByPermittedPool(
@@ -70,7 +70,9 @@ export function* assignAddresses(
  * Returns the reserved addresses that a pool without free addresses could assign as a last resort. They are wrapped in a
  * one-element list, as `assignReservedAddresses` expects. The list is empty if the pool offers none.
  */
-export const listReservedAddressOffers = (refusal: AllocationRefusal): readonly (readonly AddressCandidate[])[] =>
+export const listLastResortAddressChoices = (
+  refusal: AllocationRefusal,
+): readonly (readonly AllocationCandidateAddress[])[] =>
   refusal.kind === "pool-exhausted" && refusal.fallback !== undefined ? [refusal.fallback] : []
 
 /**
@@ -80,11 +82,11 @@ export const listReservedAddressOffers = (refusal: AllocationRefusal): readonly 
  */
 export function* assignReservedAddresses(
   context: AllocationContext,
-  offers: readonly (readonly AddressCandidate[])[],
+  offers: readonly (readonly AllocationCandidateAddress[])[],
   keep: readonly Ip[] = [],
 ): AllocationGenerator<AddressGrantResult | undefined> {
   const { key } = context.service
-  const findWorst = (offer: readonly AddressCandidate[]) =>
+  const findWorst = (offer: readonly AllocationCandidateAddress[]) =>
     offer.toSorted((a, b) => compareAddressCandidates(key, a, b)).at(-1) ?? {}
   const [best] = offers.toSorted((a, b) => compareAddressCandidates(key, findWorst(a), findWorst(b)))
   if (best === undefined) return undefined
@@ -112,18 +114,18 @@ export function* assignFromPool(
   if (only !== undefined && names.length === 1) {
     const response = yield { kind: "take", pool: only, terms, families, keep }
     if (response.ok) return ok({ addresses: response.value, pool: only })
-    return (yield* assignReservedAddresses(context, listReservedAddressOffers(response.error), keep)) ?? response
+    return (yield* assignReservedAddresses(context, listLastResortAddressChoices(response.error), keep)) ?? response
   }
-  const offer: AddressCandidate[] = []
+  const offer: AllocationCandidateAddress[] = []
   for (const family of families) {
-    const candidates: AddressCandidate[] = []
+    const candidates: AllocationCandidateAddress[] = []
     for (const pool of names) {
       const response = yield { kind: "take", pool, terms, families: [family], keep: [], dryRun: true }
       if (response.ok) {
         candidates.push(...response.value.map((address) => ({ address })))
         break
       }
-      candidates.push(...listReservedAddressOffers(response.error).flat())
+      candidates.push(...listLastResortAddressChoices(response.error).flat())
     }
     offer.push(...candidates.sort((a, b) => compareAddressCandidates(terms.key, a, b)).slice(0, 1))
   }

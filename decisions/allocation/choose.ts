@@ -2,25 +2,25 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../../protocols/ip.ts"
-import type { AddressCandidate } from "./address-candidate.ts"
+import type { AllocationCandidateAddress } from "./address-candidate.ts"
 import {
   type AllocationGenerator,
   assignAddresses,
   assignReservedAddresses,
-  listReservedAddressOffers,
+  listLastResortAddressChoices,
   groupByPermittedPool,
-  type AddressGrant,
+  type GrantedAddresses,
   type AddressGrantResult,
   assignFromPool,
 } from "./assign.ts"
-import { checkPoolAccess, isAutoAssignable, rankPools } from "./compatibility.ts"
-import { pickFirstPerFamily, getOtherFamily, getIpFamilyOrDualStack } from "./families.ts"
+import { checkPoolAccess, canPoolAutoAssignToService, rankPoolsForAutoAssignment } from "./compatibility.ts"
+import { pickFirstAddressPerIpFamily, getOtherIpFamily, getIpFamilyOrDualStack } from "./families.ts"
 import type { AllocationContext } from "./outcome.ts"
-import { findPool } from "./pool-index.ts"
+import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { AssignmentMethod, AllocationRefusal, IpFamilyOrDualStack } from "./reasons.ts"
 import { parseRequestedAddresses, getRequestedPool, getRequestedPools, parseCurrentAddresses } from "./request.ts"
 
-type Choice = Result<AddressGrant & { readonly method: AssignmentMethod }, AllocationRefusal>
+type Choice = Result<GrantedAddresses & { readonly method: AssignmentMethod }, AllocationRefusal>
 /** The combinations of IP families that a Service accepts, best first. */
 type FamilyOptions = readonly (readonly IpFamily[])[]
 
@@ -89,13 +89,14 @@ function* restoreRetained(
   context: AllocationContext,
   names: readonly string[],
   options: FamilyOptions,
-): AllocationGenerator<AddressGrant | undefined> {
+): AllocationGenerator<GrantedAddresses | undefined> {
   const { service, pools, hints, reasons } = context
-  const isEligible = (pool: Pool) => (names.length > 0 ? names.includes(pool.name) : isAutoAssignable(pool, service))
-  const usable = pickFirstPerFamily(
+  const isEligible = (pool: Pool) =>
+    names.length > 0 ? names.includes(pool.name) : canPoolAutoAssignToService(pool, service)
+  const usable = pickFirstAddressPerIpFamily(
     (hints.retained ?? []).filter((address) => {
       if (!options[0]?.includes(getIpFamily(address))) return false
-      const pool = findPool(pools, [address])
+      const pool = findPoolContainingAddresses(pools, [address])
       const use = hints.knownUses?.get(address)
       if (pool !== undefined && isEligible(pool) && use === undefined) return true
       // If the Service currently has this address, `keepCurrentAddresses` has already recorded why it cannot keep it.
@@ -107,10 +108,10 @@ function* restoreRetained(
   const both = usable.length === 2 ? yield* assignAddresses(context, usable) : undefined
   if (both?.ok) return both.value
   for (const address of usable) {
-    const from = names.length > 0 ? names : [findPool(pools, [address])?.name ?? ""]
+    const from = names.length > 0 ? names : [findPoolContainingAddresses(pools, [address])?.name ?? ""]
     const granted = options.some((families) => families.length === 1)
       ? yield* assignAddresses(context, [address])
-      : yield* assignFromPool(context, from, [getOtherFamily(address)], [address])
+      : yield* assignFromPool(context, from, [getOtherIpFamily(address)], [address])
     if (granted.ok) return granted.value
     reasons.push({ kind: "not-restored", address, cause: granted.error })
   }
@@ -141,9 +142,9 @@ function* chooseFromPools(
  */
 function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions): AllocationGenerator<Choice> {
   const { service, terms, pools, reasons } = context
-  const { pinned, open, skipped } = rankPools(service, pools)
+  const { pinned, open, skipped } = rankPoolsForAutoAssignment(service, pools)
   reasons.push(...skipped)
-  const offers = new Map<string, { addresses: readonly AddressCandidate[]; families: readonly IpFamily[] }>()
+  const offers = new Map<string, { addresses: readonly AllocationCandidateAddress[]; families: readonly IpFamily[] }>()
   let acceptable = options
   for (const tier of [pinned, open])
     for (const families of options)
@@ -155,7 +156,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
         reasons.push({ kind: "pool-skipped", pool, reasons: response.error })
-        const [addresses] = listReservedAddressOffers(response.error)
+        const [addresses] = listLastResortAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
         // A PreferDualStack Service should rather take addresses that are retained for other Services than get only one IP

@@ -30,7 +30,7 @@ export interface CandidatePools {
 }
 
 /** Orders the pools for automatic assignment, and gives a reason for each pool that is skipped. */
-export function rankPools(service: ServiceIdentity, pools: Pools): CandidatePools {
+export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): CandidatePools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
     const reasons = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
@@ -59,7 +59,7 @@ export const doesPoolSelectService = (
  * Returns true if the pool may assign addresses automatically to this Service, that is, even if the Service does not name the
  * pool.
  */
-export const isAutoAssignable = (pool: Pool, service: ServiceIdentity): boolean =>
+export const canPoolAutoAssignToService = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
   checkPoolAccess(pool, service) === undefined &&
   (pool.allocation === undefined || doesPoolSelectService(pool, service))

@@ -4,14 +4,14 @@ import { escapeControlCharacters } from "../../common/plain-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, parseIp } from "../../protocols/ip.ts"
 import { checkPoolAccess, doesPoolSelectService } from "./compatibility.ts"
-import { getOtherFamily } from "./families.ts"
+import { getOtherIpFamily } from "./families.ts"
 import {
   type AllocationReason,
   describeAllocationReason,
   describeAllocationRefusal,
   ipFamilyNames,
   type AllocationRefusal,
-  assignmentMethodText,
+  assignmentMethodDescriptions,
 } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getValidRequestedAddresses } from "./request.ts"
 
@@ -23,10 +23,10 @@ const maxMessageLength = 4096
 type Rule = "RequestedAddresses" | "RequestedPool" | "PinnedPool" | "AutomaticPool" | "KeptAddress"
 
 const ruleText: Readonly<Record<Rule, string>> = {
-  RequestedAddresses: assignmentMethodText["requested-addresses"],
-  RequestedPool: assignmentMethodText["requested-pool"],
-  PinnedPool: assignmentMethodText.pinned,
-  AutomaticPool: assignmentMethodText.automatic,
+  RequestedAddresses: assignmentMethodDescriptions["requested-addresses"],
+  RequestedPool: assignmentMethodDescriptions["requested-pool"],
+  PinnedPool: assignmentMethodDescriptions.pinned,
+  AutomaticPool: assignmentMethodDescriptions.automatic,
   KeptAddress: "kept from an earlier assignment",
 }
 
@@ -34,7 +34,7 @@ const ruleText: Readonly<Record<Rule, string>> = {
  * Returns why the Service uses this pool, as the reason of its `AddressAssigned` condition. The result depends only on the
  * Service and the pool, so it does not change when the controller restarts.
  */
-export function findPoolAssignmentRule(service: ServiceFacts, pool: Pool): Rule {
+export function findPoolSelectionReason(service: ServiceFacts, pool: Pool): Rule {
   if (getValidRequestedAddresses(service).length > 0) return "RequestedAddresses"
   if (getRequestedPools(service).includes(pool.name)) return "RequestedPool"
   if (!pool.autoAssign || checkPoolAccess(pool, service) !== undefined) return "KeptAddress"
@@ -68,7 +68,7 @@ export function buildAddressCondition(
  * Returns true if the Service's status must be written just to update its `AddressAssigned` condition. The condition is not added
  * to a Service that has all its addresses, so that migrating from MetalLB does not modify any Service.
  */
-export function needsConditionWrite(
+export function needsAddressConditionUpdate(
   { conditions }: ServiceFacts,
   wanted: ServiceCondition | undefined,
   isWaitingForRelease: boolean,
@@ -82,11 +82,11 @@ export function needsConditionWrite(
 }
 
 function buildAssigned(service: ServiceFacts, pool: Pool, names: string, ingress: readonly string[]): ServiceCondition {
-  const rule = findPoolAssignmentRule(service, pool)
+  const rule = findPoolSelectionReason(service, pool)
   const [address] = ingress.flatMap((ip) => parseIp(ip) ?? [])
   const missing =
     canAddSecondIpFamily(service, ingress) && address !== undefined
-      ? `; ${describeShortage(pool, getOtherFamily(address))}`
+      ? `; ${describeShortage(pool, getOtherIpFamily(address))}`
       : ""
   return {
     status: "True",

@@ -3,7 +3,7 @@ import { quoteGoString, quoteGoList } from "../../config/go-text.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { AllocationTable } from "./allocation-table.ts"
 import { chooseAddresses } from "./choose.ts"
-import { getOtherFamily } from "./families.ts"
+import { getOtherIpFamily } from "./families.ts"
 import { keepCurrentAddresses } from "./keep.ts"
 import {
   type AllocationVerdict,
@@ -17,16 +17,16 @@ import {
 import type { AddressAssignment } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationRefusal, type AllocationRefusal } from "./reasons.ts"
 import { canAddSecondIpFamily, getRequestedPools, getAddressSharingConstraints } from "./request.ts"
-import { type AllocationGenerator, type AddressGrant, assignFromPool, withAddressConflictChecks } from "./assign.ts"
-import type { AllocationHints } from "./reservations.ts"
-import { findPool } from "./pool-index.ts"
+import { type AllocationGenerator, type GrantedAddresses, assignFromPool, withAddressConflictChecks } from "./assign.ts"
+import type { ExtraAllocationInputs } from "./reservations.ts"
+import { findPoolContainingAddresses } from "./pool-index.ts"
 import type { Ip } from "../../protocols/ip.ts"
 
 /** Chooses a Service's addresses synchronously with `reconcileAllocation`, and records the assignment in `table`. */
 export function decideAllocation(
   service: ServiceFacts,
   table: Pick<AllocationTable, "pools" | "handle">,
-  hints: AllocationHints = {},
+  hints: ExtraAllocationInputs = {},
 ): AllocationVerdict {
   const steps = reconcileAllocation(service, table.pools, hints)
   let step = steps.next()
@@ -41,7 +41,7 @@ export function decideAllocation(
 export function* reconcileAllocation(
   service: ServiceFacts,
   pools: ReadonlyMap<string, Pool>,
-  hints: AllocationHints,
+  hints: ExtraAllocationInputs,
 ): AllocationGenerator<AllocationVerdict> {
   const terms = getAddressSharingConstraints(service)
   const context: AllocationContext = { service, terms, pools, hints, reasons: [], events: [] }
@@ -101,13 +101,13 @@ function* allocate(context: AllocationContext): AllocationGenerator<AllocationRe
 /** Gives a PreferDualStack Service a second address of the other IP family, from its current pool or a requested one. */
 function* addFamily(
   context: AllocationContext,
-  { addresses, pool }: AddressGrant,
+  { addresses, pool }: GrantedAddresses,
 ): AllocationGenerator<AllocationResult> {
   const { service, pools, reasons } = context
   const names = [...new Set([pool, ...getRequestedPools(service)])].filter((name) => pools.has(name))
   const grown = yield* withAddressConflictChecks(
     context,
-    assignFromPool(context, names, addresses.map(getOtherFamily), addresses),
+    assignFromPool(context, names, addresses.map(getOtherIpFamily), addresses),
   )
   if (!grown.ok) {
     reasons.push({ kind: "family-not-added", refusal: grown.error })
@@ -125,7 +125,7 @@ function* addFamily(
 function addSkippedProbes({ pools, hints: { probing }, reasons }: AllocationContext, addresses: readonly Ip[]): void {
   if (probing === "required") return
   for (const address of addresses)
-    if (findPool(pools, [address])?.probeBeforeAssign)
+    if (findPoolContainingAddresses(pools, [address])?.probeBeforeAssign)
       reasons.push({ kind: "not-probed", address, cause: probing ?? "simulated" })
 }
 
@@ -137,7 +137,10 @@ const isTransient = ({ kind }: AllocationRefusal): boolean =>
  * Returns true if the Service gave up an address or port, or changed its `allow-shared-ip` value or Pod selector. After such a
  * change, Services that are waiting for an address may be able to get one.
  */
-export function releasesAddress(before: AddressAssignment | undefined, after: AddressAssignment | undefined): boolean {
+export function hasReleasedAddressOrPort(
+  before: AddressAssignment | undefined,
+  after: AddressAssignment | undefined,
+): boolean {
   if (before === undefined) return false
   if (after === undefined) return true
   const hasLostAny = (old: readonly string[], now: readonly string[]) => old.some((text) => !now.includes(text))

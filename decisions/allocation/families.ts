@@ -15,7 +15,7 @@ export function getIpFamilyOrDualStack(addresses: readonly string[]): Result<IpF
 }
 
 /** Returns `ipv6` for an IPv4 address, and vice versa. */
-export const getOtherFamily = (ip: Ip): IpFamily => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
+export const getOtherIpFamily = (ip: Ip): IpFamily => (getIpFamily(ip) === "ipv4" ? "ipv6" : "ipv4")
 
 /** Compares two lists of distinct addresses, ignoring their order. */
 export const hasSameAddresses = (a: readonly string[], b: readonly string[]): boolean =>
@@ -25,5 +25,5 @@ export const hasSameAddresses = (a: readonly string[], b: readonly string[]): bo
 export const prefersDualStack = (service: ServiceFacts): boolean => service.ipFamilyPolicy === "PreferDualStack"
 
 /** Returns the first IPv4 and the first IPv6 address, in their original order. */
-export const pickFirstPerFamily = (addresses: readonly Ip[]): readonly Ip[] =>
+export const pickFirstAddressPerIpFamily = (addresses: readonly Ip[]): readonly Ip[] =>
   addresses.filter((ip, index) => addresses.findIndex((other) => getIpFamily(other) === getIpFamily(ip)) === index)

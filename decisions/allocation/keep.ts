@@ -12,7 +12,7 @@ import {
 } from "./outcome.ts"
 import { describeAllocationRefusal, type IpFamilyError, type IpFamilyOrDualStack } from "./reasons.ts"
 import {
-  requestsOneOfDualStackPair,
+  isOnlyOneDualStackIpRequested,
   canAddSecondIpFamily,
   parseRequestedAddresses,
   getRequestedPool,
@@ -62,7 +62,7 @@ export function* keepCurrentAddresses(context: AllocationContext): AllocationGen
   if (!isUnchanged) return { kind: "needs" }
   if (requested.value.length > 0 && !hasSameAddresses(requested.value, current)) {
     reasons.push({ kind: "other-addresses-requested", addresses: requested.value, current })
-    if (!requestsOneOfDualStackPair(service, requested.value, current)) return { kind: "needs" }
+    if (!isOnlyOneDualStackIpRequested(service, requested.value, current)) return { kind: "needs" }
     const kept = yield* assignAddresses(context, requested.value)
     if (!kept.ok) return { kind: "needs" }
     reasons.push({ kind: "assigned", ...kept.value, method: "requested-addresses" })

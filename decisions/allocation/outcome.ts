@@ -2,11 +2,11 @@ import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { parseIp, type Ip } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { needsConditionWrite, buildAddressCondition } from "./condition.ts"
+import { needsAddressConditionUpdate, buildAddressCondition } from "./condition.ts"
 import type { AddressSharingConstraints } from "./pool-allocator.ts"
 import { type AllocationReason, describeAllocationReason } from "./reasons.ts"
 import { deprecatedAnnotationPrefix, allocatedFromPoolAnnotation } from "./request.ts"
-import type { AllocationHints } from "./reservations.ts"
+import type { ExtraAllocationInputs } from "./reservations.ts"
 
 /** The result of an allocation decision for one Service. */
 export interface AllocationOutcome extends AllocationResult {
@@ -52,7 +52,7 @@ export interface AllocationContext {
   readonly service: ServiceFacts
   readonly terms: AddressSharingConstraints
   readonly pools: ReadonlyMap<string, Pool>
-  readonly hints: AllocationHints
+  readonly hints: ExtraAllocationInputs
   readonly reasons: AllocationReason[]
   readonly events: PendingServiceEvent[]
 }
@@ -98,7 +98,7 @@ export function buildAllocationVerdict(
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
-    needsConditionWrite(service, condition, conclusion.isWaitingForRelease)
+    needsAddressConditionUpdate(service, condition, conclusion.isWaitingForRelease)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {

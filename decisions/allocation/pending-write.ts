@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ServiceCondition, ServiceFacts } from "../../config/facts.ts"
-import { addressAssignedConditionType, needsConditionWrite } from "./condition.ts"
+import { addressAssignedConditionType, needsAddressConditionUpdate } from "./condition.ts"
 import type { AllocationOutcome } from "./outcome.ts"
 import { allocatedFromPoolAnnotation } from "./request.ts"
 
@@ -29,7 +29,7 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
  * succeeded, every resource version that is not in `basedOn` includes it. Before that, a new resource version may come from an
  * unrelated change, so the status is compared as well.
  */
-export function isWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
+export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false
   if (pendingWrite.basedOn.includes(facts.resourceVersion)) return true
   return (
@@ -38,7 +38,10 @@ export function isWritePending(pendingWrite: PendingStatusWrite, facts: ServiceF
 }
 
 /** Returns the Service as it will be once the controller's pending status write has been applied. */
-export function applyPendingWrite(facts: ServiceFacts, { desired }: Pick<PendingStatusWrite, "desired">): ServiceFacts {
+export function applyPendingStatusWrite(
+  facts: ServiceFacts,
+  { desired }: Pick<PendingStatusWrite, "desired">,
+): ServiceFacts {
   const conditions = omitUndefined<Record<string, ServiceCondition>>({ ...facts.conditions, ...desired.conditions })
   return omitUndefined({
     ...facts,
@@ -59,7 +62,7 @@ export const isVersionBeforePendingWrite = (
  * watch last delivered it. `effective` is that Service with the controller's pending status write applied. `isStale` is true if
  * the watch has not delivered that write yet.
  */
-export function buildDesiredStatus(
+export function buildDesiredServiceStatus(
   facts: ServiceFacts,
   effective: ServiceFacts,
   outcome: AllocationOutcome,
@@ -73,7 +76,7 @@ export function buildDesiredStatus(
   const isUnchanged =
     pool === facts.annotations[allocatedFromPoolAnnotation] &&
     isDeepStrictEqual(getIngressIps(facts), ingress) &&
-    !needsConditionWrite(facts, condition, isWaitingForRelease)
+    !needsAddressConditionUpdate(facts, condition, isWaitingForRelease)
   if (isUnchanged && !isStale) return undefined
   return {
     ingress,
@@ -82,7 +85,7 @@ export function buildDesiredStatus(
   }
 }
 
-/** The desired status and annotations of a Service. See `ServiceStatusWrite` for the fields. */
+/** The desired status and annotations of a Service. See `ServiceStatusUpdateRequest` for the fields. */
 export interface DesiredServiceStatus {
   readonly ingress: readonly string[]
   readonly annotations: Readonly<Record<string, string | undefined>>

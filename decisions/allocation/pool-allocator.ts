@@ -2,7 +2,11 @@ import type { ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type IpFamily, getIpFamily, type Ip, ipFromNumber, ipToNumber } from "../../protocols/ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
-import { type AddressCandidate, compareAddressCandidates, type PoolReservations } from "./address-candidate.ts"
+import {
+  type AllocationCandidateAddress,
+  compareAddressCandidates,
+  type PoolReservations,
+} from "./address-candidate.ts"
 import { countPoolCapacity, isIpv4EndingIn0Or255, type AddressRange, listAssignableRanges } from "./capacity.ts"
 import { FreeAddressIndex } from "./free-space.ts"
 import type { AllocationRefusal } from "./reasons.ts"
@@ -57,7 +61,7 @@ interface Block extends AddressRange {
 export class PoolAllocator {
   readonly pool: Pool
   readonly #available: Record<IpFamily, bigint>
-  readonly #reservations = new TombstoneMap<Ip, AddressCandidate>()
+  readonly #reservations = new TombstoneMap<Ip, AllocationCandidateAddress>()
   readonly #blocks: readonly Block[]
   readonly #used = new TombstoneMap<Ip, AddressUsers>()
   readonly #assignments = new TombstoneMap<ServiceKey, AddressAssignment>()
@@ -134,10 +138,10 @@ export class PoolAllocator {
     return fallback.length === wanted.length ? { ...refusal, fallback } : refusal
   }
 
-  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): AddressCandidate | undefined {
+  #findBestCandidate(terms: AddressSharingConstraints, family: IpFamily): AllocationCandidateAddress | undefined {
     const lowest = this.#findLowest(terms, family)
     if (lowest !== undefined) return { address: lowest }
-    let best: AddressCandidate | undefined
+    let best: AllocationCandidateAddress | undefined
     for (const candidate of this.#reservations.values()) {
       const { address, probe } = candidate
       if (getIpFamily(address) !== family || probe?.kind === "conflict") continue

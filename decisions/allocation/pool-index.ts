@@ -22,7 +22,7 @@ const getIndex = memoize((pools: Pools) => {
 })
 
 /** Returns the pool that contains all these addresses, if any. Respects `avoidBuggyIPs`. */
-export function findPool(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
+export function findPoolContainingAddresses(pools: Pools, addresses: readonly Ip[]): Pool | undefined {
   const [first, ...others] = addresses
   const owner = first && findOwner(pools, first)
   return owner && others.every((address) => findOwner(pools, address) === owner) ? owner : undefined

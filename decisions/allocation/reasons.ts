@@ -4,7 +4,7 @@ import { formatKubectlSelector } from "../../config/selector.ts"
 import type { PoolServiceAllocation } from "../../config/snapshot.ts"
 import type { IpFamily, Ip } from "../../protocols/ip.ts"
 import { apiGroup } from "../../common/api-group.ts"
-import type { AddressCandidate } from "./address-candidate.ts"
+import type { AllocationCandidateAddress } from "./address-candidate.ts"
 
 /** The reason why an address was not assigned. */
 export type AllocationRefusal =
@@ -36,7 +36,7 @@ export type AllocationRefusal =
       readonly wanted: readonly IpFamily[]
       readonly free: readonly IpFamily[]
       /** The reserved addresses, one for each wanted IP family, that the pool could assign as a last resort. */
-      readonly fallback?: readonly AddressCandidate[]
+      readonly fallback?: readonly AllocationCandidateAddress[]
     }
   | { readonly kind: "address-excluded"; readonly address: Ip; readonly pool: string }
   | { readonly kind: "address-conflict"; readonly address: Ip; readonly mac: string }
@@ -109,7 +109,7 @@ export type AssignmentMethod =
   | "added-family"
 
 /** Describes each assignment method, for conditions, `explain` and `plan`. */
-export const assignmentMethodText: Readonly<Record<AssignmentMethod, string>> = {
+export const assignmentMethodDescriptions: Readonly<Record<AssignmentMethod, string>> = {
   "requested-addresses": "requested by address",
   retained: "retained for this Service",
   "requested-pool": "the Service requests this pool",
@@ -218,7 +218,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
         ? `pool ${reason.pool} has autoAssign false`
         : describeAllocationRefusal(reason.reasons)
     case "assigned":
-      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodText[reason.method]})`
+      return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodDescriptions[reason.method]})`
     case "not-restored":
       return `cannot restore the previous address ${reason.address}: ${describeRestoreFailure(reason.cause)}`
     case "address-in-use":
@@ -249,7 +249,7 @@ function describeRestoreFailure(cause: string | AllocationRefusal): string {
  * Describes the allocation details that the Service's condition omits: restored or retained addresses, addresses that are also
  * used elsewhere, and skipped conflict probes.
  */
-export const describeRetentionAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
+export const describeAddressReuseAndConflicts = (reasons: readonly AllocationReason[]): readonly string[] =>
   reasons.flatMap((reason) => {
     if (reason.kind === "assigned" && reason.method === "retained") return "restored from an earlier assignment"
     return ["not-restored", "address-in-use", "retention-overridden", "not-probed"].includes(reason.kind)

@@ -6,14 +6,14 @@ import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressConflictProbeResult, AddressReservation, PoolReservations } from "./address-candidate.ts"
 import type { AddressesInUse } from "./addresses-in-use.ts"
-import { findPool } from "./pool-index.ts"
+import { findPoolContainingAddresses } from "./pool-index.ts"
 import { parseCurrentAddresses, getValidRequestedAddresses } from "./request.ts"
 import { AddressRetentionTable } from "./retention-table.ts"
 
 type Pools = ReadonlyMap<string, Pool>
 
 /** The inputs of an allocation decision besides the Service and the pools. */
-export interface AllocationHints {
+export interface ExtraAllocationInputs {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
   /** Those of the Service's previous, requested and current addresses that are also used elsewhere, for example by a node. */
@@ -69,7 +69,7 @@ export class AddressReservationTracker {
     this.#changed.add(address)
   }
 
-  getHints(service: ServiceFacts): AllocationHints {
+  getHints(service: ServiceFacts): ExtraAllocationInputs {
     const retained = this.retention.records.get(service.key)?.addresses
     const knownUses = new Map<Ip, string>()
     const named = [...getValidRequestedAddresses(service), ...parseCurrentAddresses(service)]
@@ -83,7 +83,9 @@ export class AddressReservationTracker {
   isRetainedPoolMissing(service: ServiceFacts, pools: Pools): boolean {
     const [address] = this.retention.records.get(service.key)?.addresses ?? []
     if (address === undefined || service.ingress.length > 0) return false
-    return findPool(pools, [address]) === undefined && getValidRequestedAddresses(service).length === 0
+    return (
+      findPoolContainingAddresses(pools, [address]) === undefined && getValidRequestedAddresses(service).length === 0
+    )
   }
 
   /** Makes the next `takeChanges` return all reservations. This is needed when the pools' allocators are recreated. */
@@ -96,7 +98,7 @@ export class AddressReservationTracker {
   takeChanges(pools: Pools): ReadonlyMap<string, PoolReservations> {
     const byPool = new Map<string, Map<Ip, AddressReservation>>()
     for (const address of this.#changed) {
-      const name = findPool(pools, [address])?.name
+      const name = findPoolContainingAddresses(pools, [address])?.name
       if (name === undefined) continue
       const reservation: AddressReservation = omitUndefined({
         retention: this.retention.byAddress.get(address)?.[0],

@@ -4,14 +4,14 @@ import {
   type AddressRetentionRecord,
   type AddressRetentionRecords,
   formatAddressRetentionRecord,
-  maxRetentionRecordsBytes,
+  maxAddressRetentionBytes,
 } from "../../config/address-records.ts"
 import type { ServiceFacts, ServiceKey } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { AddressRetention } from "./address-candidate.ts"
-import { pickFirstPerFamily } from "./families.ts"
-import { findPool } from "./pool-index.ts"
+import { pickFirstAddressPerIpFamily } from "./families.ts"
+import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
@@ -57,7 +57,9 @@ export class AddressRetentionTable {
     const previous = this.#records.get(key)?.addresses ?? []
     if (getAddressSharingConstraints(service).sharing === "")
       for (const address of addresses) if (!previous.includes(address)) this.#forget(address)
-    const orphaned = pickFirstPerFamily(previous.filter((ip) => !addresses.includes(ip) && !findPool(pools, [ip])))
+    const orphaned = pickFirstAddressPerIpFamily(
+      previous.filter((ip) => !addresses.includes(ip) && !findPoolContainingAddresses(pools, [ip])),
+    )
     if (orphaned.length === 0) this.#replacements.delete(key)
     else this.#replacements.set(key, { addresses, sinceMs: this.#replacements.get(key)?.sinceMs ?? nowMs })
     this.#set(key, { addresses: [...orphaned, ...addresses] })
@@ -101,7 +103,7 @@ export class AddressRetentionTable {
     for (const [key, record] of [...this.#records].sort(([, a], [, b]) => getAgeMs(a) - getAgeMs(b))) {
       bytes += formatAddressRetentionRecord(key, record).length
       const isExpired = getAgeMs(record) >= this.retentionMs
-      if (!isExpired && bytes <= maxRetentionRecordsBytes) continue
+      if (!isExpired && bytes <= maxAddressRetentionBytes) continue
       if (!isExpired) this.evictions++
       this.#set(key, undefined)
     }

@@ -1,6 +1,6 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, EndpointFacts, ServiceFacts } from "../../config/facts.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { BGPAdvertisement, Pool } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { toEnclosingPrefix } from "../../protocols/prefix.ts"
@@ -9,7 +9,7 @@ import type { Verdict } from "../verdict.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy, isEndpointReady, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import {
-  describeIneligibleReason,
+  describeNodeIneligibleReason,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
@@ -17,12 +17,12 @@ import {
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's BGP decision for a Service: the routes to advertise, or the reason why it advertises none. */
-export type BgpDecision =
+export type BgpAnnouncementDecision =
   | { readonly kind: "announce"; readonly routes: readonly AdvertisedRoute[] }
   | { readonly kind: "withhold"; readonly reason: WithdrawalReason }
 
 /** One reason why a node does or does not advertise a Service by BGP. */
-export type BgpReason =
+export type BgpAnnouncementReason =
   | { readonly rule: "no-advertisement-covers-node" }
   | { readonly rule: "no-advertisement-selects-service"; readonly advertisements: readonly string[] }
   | { readonly rule: "conflicting-local-pref"; readonly between: readonly [LocalPref, LocalPref] }
@@ -60,13 +60,13 @@ export function decideBgpAnnouncement(
   pool: Pool,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-): Verdict<BgpDecision, BgpReason> {
+): Verdict<BgpAnnouncementDecision, BgpAnnouncementReason> {
   const me = view.nodeName
   const covering = pool.bgpAdvertisements.filter(({ nodes }) => nodes.has(me))
   if (covering.length === 0) return withhold("notOwner", { rule: "no-advertisement-covers-node" })
 
   const advertisements = covering.filter(({ serviceSelectors }) =>
-    isEmptyOrMatchesAny(serviceSelectors, service.labels),
+    matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels),
   )
   if (advertisements.length === 0) {
     return withhold("noMatchingAdvertisement", {
@@ -133,7 +133,10 @@ function findReplacementNode(
     )
 }
 
-function withhold(reason: WithdrawalReason, cause: BgpReason): Verdict<BgpDecision, BgpReason> {
+function withhold(
+  reason: WithdrawalReason,
+  cause: BgpAnnouncementReason,
+): Verdict<BgpAnnouncementDecision, BgpAnnouncementReason> {
   return { decision: { kind: "withhold", reason }, reasons: [cause] }
 }
 
@@ -195,7 +198,7 @@ function findAttributeConflict(
 }
 
 /** Describes one reason why a node does or does not advertise a Service by BGP. */
-export function describeBgpReason(reason: BgpReason): string {
+export function describeBgpAnnouncementReason(reason: BgpAnnouncementReason): string {
   switch (reason.rule) {
     case "no-advertisement-covers-node":
       return "no BGPAdvertisement of the pool selects this node"
@@ -210,7 +213,7 @@ export function describeBgpReason(reason: BgpReason): string {
       return `advertisements '${a.advertisement}' and '${b.advertisement}' have conflicting ${reason.attribute} (${a.value} vs ${b.value})`
     }
     case "node-ineligible":
-      return `this node may not announce: ${describeIneligibleReason(reason.reason)}`
+      return `this node may not announce: ${describeNodeIneligibleReason(reason.reason)}`
     case "no-local-endpoints":
       return "externalTrafficPolicy is Local and this node has no ready endpoint"
     case "only-terminating-endpoints":

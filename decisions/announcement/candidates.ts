@@ -1,15 +1,15 @@
 import type { EndpointFacts, ServiceFacts, ServiceKey } from "../../config/facts.ts"
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { isLinkDownFor } from "./down-links.ts"
+import { isLinkDownForAddress } from "./down-links.ts"
 import { mergeAdvertisementInterfaces } from "./interfaces.ts"
 import type { ElectionRankingCriteria } from "./election.ts"
 import { countLocalEndpoints, hasLocalTrafficPolicy, type LocalEndpointCounts } from "./endpoints.ts"
 import {
-  describeIneligibleReason,
-  isReasonIgnoredByMetallb,
+  describeNodeIneligibleReason,
+  isIneligibilityIgnoredByMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
 } from "./node-eligibility.ts"
@@ -65,7 +65,7 @@ export interface SharedAddressElection {
 }
 
 /** Options of a layer 2 election: other Services that share the address, and a shortlist of the nodes to consider. */
-export interface ElectionScope {
+export interface Layer2ElectionOptions {
   /** Set if the Service shares an address with other Services, so that one node is elected for all of them. */
   readonly shared?: SharedAddressElection | undefined
   /** Restricts the election to these nodes. If undefined, all nodes are considered and listed in the reasons. */
@@ -103,7 +103,7 @@ export const selectL2AdvertisementsForService = (
   service: ServiceFacts,
   poolAdvertisements: readonly L2Advertisement[],
 ): readonly L2Advertisement[] =>
-  poolAdvertisements.filter(({ serviceSelectors }) => isEmptyOrMatchesAny(serviceSelectors, service.labels))
+  poolAdvertisements.filter(({ serviceSelectors }) => matchesAnySelectorOrIsEmpty(serviceSelectors, service.labels))
 
 const sharingAnnotations = ["metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"]
 
@@ -126,7 +126,7 @@ export const findSharedIpSelectorConflict = (
 export function listNodesInElection(
   view: ClusterView,
   speakers: ReadonlySet<string> | "off",
-  { shortlist }: ElectionScope = {},
+  { shortlist }: Layer2ElectionOptions = {},
 ): readonly string[] {
   const names =
     shortlist?.nodes ??
@@ -144,11 +144,11 @@ export function findElectionExclusion(
 ): ElectionExclusionReason | undefined {
   // This node always counts as a member, even before gossip lists it.
   if (speakers !== "off" && !speakers.has(node) && node !== context.view.nodeName) return "not-a-member"
-  return findNodeExclusionAssumingAlive(node, context)
+  return findElectionExclusionIfAlive(node, context)
 }
 
 /** Returns the reason why a node would not be a candidate even if its speaker were alive, or undefined. */
-export function findNodeExclusionAssumingAlive(
+export function findElectionExclusionIfAlive(
   node: string,
   context: Layer2ElectionContext,
 ): ElectionExclusionReason | undefined {
@@ -167,7 +167,11 @@ function hasLostLink(node: string, { ips, advertisements, view }: Layer2Election
   const down = view.downLinks?.get(node)
   return (
     down !== undefined &&
-    isLinkDownFor(ips[0], mergeAdvertisementInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))), down)
+    isLinkDownForAddress(
+      ips[0],
+      mergeAdvertisementInterfaces(advertisements.filter(({ nodes }) => nodes.has(node))),
+      down,
+    )
   )
 }
 
@@ -190,13 +194,13 @@ export function findExclusionByMetallbRules(
   { advertisements, local, view }: Layer2ElectionContext,
 ): "not-covered" | "no-local-endpoint" | NodeIneligibleReason | undefined {
   const ineligibleReason = findNodeIneligibleReason(view, node)
-  if (ineligibleReason !== undefined && !isReasonIgnoredByMetallb(ineligibleReason)) return ineligibleReason
+  if (ineligibleReason !== undefined && !isIneligibilityIgnoredByMetallb(ineligibleReason)) return ineligibleReason
   if (!advertisements.some(({ nodes }) => nodes.has(node))) return "not-covered"
   return local?.isRequired === true && !local.byNode.has(node) ? "no-local-endpoint" : undefined
 }
 
 /** Sums a node's preference weights over the advertisements that cover it. */
-export function computePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
+export function computeNodePreferenceScore(node: string, advertisements: readonly L2Advertisement[]): number {
   return advertisements.reduce((sum, { nodes, scores }) => (nodes.has(node) ? sum + (scores.get(node) ?? 0) : sum), 0)
 }
 
@@ -222,7 +226,7 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
     case "drain-taint":
     case "drain-command":
     case "leaving":
-      return describeIneligibleReason(reason)
+      return describeNodeIneligibleReason(reason)
   }
 }
 

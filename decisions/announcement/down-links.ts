@@ -1,13 +1,13 @@
-import { type DownLinks, hashInterfaceName } from "../../cluster/node-meta.ts"
+import { type DownInterfaceSummary, hashInterfaceName } from "../../cluster/node-meta.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import { parsePrefix, prefixContains } from "../../protocols/prefix.ts"
 import type { ClusterView } from "./cluster-view.ts"
 
 /** Selects the down links that an L2Advertisement names or whose subnet overlaps a pool. Returns undefined if none does. */
-export function selectRelevantDownLinks(
-  down: { readonly interfaces: readonly string[]; readonly subnets: DownLinks["subnets"] },
+export function selectDownLinksAffectingLayer2(
+  down: { readonly interfaces: readonly string[]; readonly subnets: DownInterfaceSummary["subnets"] },
   view: ClusterView,
-): DownLinks | undefined {
+): DownInterfaceSummary | undefined {
   const interfaces = down.interfaces.filter((name) => view.interfaces?.has(name)).map(hashInterfaceName)
   const subnets = down.subnets.filter((subnet) => {
     const prefix = parsePrefix(subnet.prefix)
@@ -23,7 +23,11 @@ export function selectRelevantDownLinks(
  * Returns true if a node has lost its link to the network of `ip`. That is the case if all `interfaces` that its L2Advertisements
  * name are down, or if the interface whose subnet contains `ip` is down.
  */
-export function isLinkDownFor(ip: Ip, interfaces: "all" | readonly string[], down: DownLinks): boolean {
+export function isLinkDownForAddress(
+  ip: Ip,
+  interfaces: "all" | readonly string[],
+  down: DownInterfaceSummary,
+): boolean {
   const tags = interfaces === "all" ? undefined : interfaces.map(hashInterfaceName)
   if (tags?.every((tag) => down.interfaces.includes(tag)) === true) return true
   return down.subnets.some((subnet) => {

@@ -3,7 +3,7 @@ import type { Ip } from "../../protocols/ip.ts"
 import type { LocalEndpointCounts } from "./endpoints.ts"
 
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
-export interface RankedCandidate {
+export interface RankedElectionCandidate {
   readonly node: string
   /**
    * The number of Services on the address that have `externalTrafficPolicy: Local` and no endpoint on this node. Absent means 0.
@@ -41,20 +41,20 @@ export function rankElectionCandidates(
   ip: Ip,
   getScore: (node: string) => number,
   extraCriteria: ElectionRankingCriteria = {},
-): readonly RankedCandidate[] {
+): readonly RankedElectionCandidate[] {
   return [...new Set(nodes)]
-    .map((node) => toRankedCandidate(node, ip, getScore(node), extraCriteria))
+    .map((node) => toRankedElectionCandidate(node, ip, getScore(node), extraCriteria))
     .sort(compareElectionCandidates)
 }
 
 /** Computes the values by which a node is ranked in a layer 2 election. */
-export function toRankedCandidate(
+export function toRankedElectionCandidate(
   node: string,
   ip: Ip,
   score: number,
   { local, claims, spread }: ElectionRankingCriteria,
-): RankedCandidate {
-  const ranked: { -readonly [Field in keyof RankedCandidate]: RankedCandidate[Field] } = {
+): RankedElectionCandidate {
+  const ranked: { -readonly [Field in keyof RankedElectionCandidate]: RankedElectionCandidate[Field] } = {
     node,
     score,
     digest: computeElectionDigest(node, ip),
@@ -74,7 +74,7 @@ export function toRankedCandidate(
  * Sorts election candidates, best first. The criteria are, in order: local endpoints, the newest claim under the policy `sticky`,
  * the position under the policy `spread`, the highest preference score, and the lowest hash.
  */
-export const compareElectionCandidates = (a: RankedCandidate, b: RankedCandidate): number =>
+export const compareElectionCandidates = (a: RankedElectionCandidate, b: RankedElectionCandidate): number =>
   (a.unserved ?? 0) - (b.unserved ?? 0) ||
   (a.terminating ?? 0) - (b.terminating ?? 0) ||
   (b.claim ?? 0) - (a.claim ?? 0) ||

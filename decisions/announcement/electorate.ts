@@ -1,6 +1,6 @@
 import type { ElectionExclusionReason } from "./candidates.ts"
-import type { Layer2Reason } from "./layer2-reasons.ts"
-import { canAnswerUntilHandOver, type NodeIneligibleReason } from "./node-eligibility.ts"
+import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
+import { canAnnounceUntilHandOver, type NodeIneligibleReason } from "./node-eligibility.ts"
 
 /** A node in a layer 2 election. If the node cannot be elected, this includes the reason. */
 export interface NodeEligibility {
@@ -18,9 +18,9 @@ export function selectElectionCandidates(
   checked: readonly NodeEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,
-): { readonly candidates: readonly string[]; readonly reasons: Layer2Reason[] } {
+): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
   const eligible = checked.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
-  const listExclusions = (without?: string): Layer2Reason[] =>
+  const listExclusions = (without?: string): Layer2AnnouncementReason[] =>
     checked.flatMap(({ node, reason }) =>
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
@@ -30,14 +30,14 @@ export function selectElectionCandidates(
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])
   const drainReason = first === undefined ? undefined : drained.get(first)
   if (first === undefined || drainReason === undefined) return { candidates: eligible, reasons: listExclusions() }
-  if (incompatibleNodes.length === eligible.length && canAnswerUntilHandOver(drainReason)) {
+  if (incompatibleNodes.length === eligible.length && canAnnounceUntilHandOver(drainReason)) {
     return {
       candidates: [first],
       reasons: [...listExclusions(first), { rule: "drain-waits", node: first, for: incompatibleNodes }],
     }
   }
   const unsupported = incompatibleNodes.map(
-    (node): Layer2Reason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
+    (node): Layer2AnnouncementReason => ({ rule: "candidate-excluded", node, reason: "drain-unsupported" }),
   )
   return {
     candidates: eligible.filter((node) => !withoutDrainSupport.has(node)),

@@ -5,10 +5,10 @@ import type { Ip } from "../../protocols/ip.ts"
 import {
   selectL2AdvertisementsForService,
   listNodesInElection,
-  type ElectionScope,
+  type Layer2ElectionOptions,
   buildElectionContext,
-  computePreferenceScore,
-  findNodeExclusionAssumingAlive,
+  computeNodePreferenceScore,
+  findElectionExclusionIfAlive,
   filterAdvertisementsBySubnet,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
@@ -25,7 +25,7 @@ export interface FailoverRank {
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
   /**
-   * Set if more than `maxLiveSpeakersAhead` live speakers rank before this node. This node is then not a fail-over standby, and
+   * Set if more than `maxLiveSpeakersAheadOfStandby` live speakers rank before this node. This node is then not a fail-over standby, and
    * `ahead` is incomplete.
    */
   readonly isDistant?: true
@@ -46,12 +46,12 @@ export interface FailoverRank {
 }
 
 /** The maximum number of live speakers that may rank before a node, for that node to be a fail-over standby for an address. */
-export const maxLiveSpeakersAhead = 4
+export const maxLiveSpeakersAheadOfStandby = 4
 /**
  * The maximum number of dead speakers in `FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from
  * gossip may still announce.
  */
-export const maxDeadSpeakersAhead = 16
+export const maxDeadSpeakersInFailoverRank = 16
 
 /**
  * Computes this node's rank in the election as if all speakers were alive. Fast fail-over uses the rank to choose the node that
@@ -63,7 +63,7 @@ export function computeFailoverRank(
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-  scope: ElectionScope = {},
+  scope: Layer2ElectionOptions = {},
 ): FailoverRank | undefined {
   const me = view.nodeName
   const [first, ...others] = ips
@@ -78,12 +78,12 @@ export function computeFailoverRank(
     (node) => node === me || view.speakerNodes?.has(node) !== false,
   )
   const listEligible = (clusterView: ClusterView): readonly string[] =>
-    nodes.filter((node) => findNodeExclusionAssumingAlive(node, { ...context, view: clusterView }) === undefined)
+    nodes.filter((node) => findElectionExclusionIfAlive(node, { ...context, view: clusterView }) === undefined)
   const eligible = listEligible(view)
   const precedence = getElectionRankingCriteria(election.ip, policies)
   const { claims, spread } = precedence
 
-  const getScore = (node: string) => computePreferenceScore(node, advertisements)
+  const getScore = (node: string) => computeNodePreferenceScore(node, advertisements)
   const rank = (criteria: ElectionRankingCriteria, among = eligible): readonly string[] =>
     rankElectionCandidates(among, election.ip, getScore, { ...preferred, ...criteria }).map(({ node }) => node)
   // If no eligible speaker is dead, reuse the election's ranking, which covers the same nodes.
@@ -114,7 +114,7 @@ export function computeFailoverRank(
     ips: scope.shared?.ips ?? ips,
     interfaces: mergeAdvertisementInterfaces(filterAdvertisementsBySubnet(listCovering(me), context)),
     ahead,
-    isDistant: elected.indexOf(me) > maxLiveSpeakersAhead || undefined,
+    isDistant: elected.indexOf(me) > maxLiveSpeakersAheadOfStandby || undefined,
     interfacesOf: limited.length > 0 ? Object.fromEntries(limited) : undefined,
     aheadWithStaleGossip: aheadWithStaleGossip.length > 0 ? aheadWithStaleGossip : undefined,
     sticky: policies?.isSticky ? { isDefaultLeader: rank(omitUndefined({ spread }))[0] === me } : undefined,
@@ -124,8 +124,8 @@ export function computeFailoverRank(
 function listAhead(order: readonly string[], self: string, liveMembers: ReadonlySet<string>): readonly string[] {
   let [alive, dead] = [0, 0]
   return order.slice(0, order.indexOf(self)).filter((node) => {
-    if (alive > maxLiveSpeakersAhead) return false
-    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersAhead
+    if (alive > maxLiveSpeakersAheadOfStandby) return false
+    if (!liveMembers.has(node)) return dead++ < maxDeadSpeakersInFailoverRank
     alive++
     return true
   })

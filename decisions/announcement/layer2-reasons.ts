@@ -1,10 +1,10 @@
 import type { Ip } from "../../protocols/ip.ts"
 import { describeElectionExclusion, type ElectionExclusionReason } from "./candidates.ts"
-import type { RankedCandidate } from "./election.ts"
+import type { RankedElectionCandidate } from "./election.ts"
 import { describeElectionPolicyReason, type ElectionPolicyReason } from "./policies.ts"
 
 /** One reason why a node does or does not answer ARP and NDP for a Service. */
-export type Layer2Reason =
+export type Layer2AnnouncementReason =
   | { readonly rule: "no-endpoints" }
   | { readonly rule: "no-advertisement-selects-service" }
   | { readonly rule: "shared-ip-with-service-selector"; readonly advertisement: string }
@@ -21,13 +21,13 @@ export type Layer2Reason =
    * endpoints for all of them.
    */
   | { readonly rule: "leader-lacks-endpoint"; readonly leader: string; readonly services: readonly string[] }
-  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedCandidate[] }
+  | { readonly rule: "election"; readonly ip: Ip; readonly candidates: readonly RankedElectionCandidate[] }
   | { readonly rule: "interfaces"; readonly interfaces: "all" | readonly string[] }
   | { readonly rule: "interfaces-missing"; readonly interfaces: readonly string[] }
   | ElectionPolicyReason
 
 /** Describes one reason why a node does or does not answer ARP and NDP for a Service. */
-export function describeLayer2Reason(reason: Layer2Reason): string {
+export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReason): string {
   switch (reason.rule) {
     case "no-endpoints":
       return "the Service has no ready endpoint"
@@ -64,7 +64,7 @@ export function describeLayer2Reason(reason: Layer2Reason): string {
   }
 }
 
-function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedCandidate): string {
+function describeRanked({ node, unserved, terminating, claim, place, score, digest }: RankedElectionCandidate): string {
   const missing = unserved === undefined ? "" : `no local endpoint for ${unserved} of the Services on this address, `
   const ending = terminating === undefined ? "" : "only terminating endpoints, "
   const claimed = claim === undefined ? "" : `claim ${claim}, `

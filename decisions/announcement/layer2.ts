@@ -6,9 +6,9 @@ import {
   selectL2AdvertisementsForService,
   listNodesInElection,
   type ElectionExclusionReason,
-  type ElectionScope,
+  type Layer2ElectionOptions,
   buildElectionContext,
-  computePreferenceScore,
+  computeNodePreferenceScore,
   findSharedIpSelectorConflict,
   findElectionExclusion,
   filterAdvertisementsBySubnet,
@@ -18,10 +18,10 @@ import { rankElectionCandidates } from "./election.ts"
 import { selectElectionCandidates, type NodeEligibility } from "./electorate.ts"
 import { hasLocalTrafficPolicy, listEndpointNodes, listServingEndpoints } from "./endpoints.ts"
 import { mergeAdvertisementInterfaces, areInterfacesMissing } from "./interfaces.ts"
-import type { Layer2Reason } from "./layer2-reasons.ts"
+import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
 import {
-  canAnswerUntilHandOver,
-  isReasonIgnoredByMetallb,
+  canAnnounceUntilHandOver,
+  isIneligibilityIgnoredByMetallb,
   type NodeIneligibleReason,
   findNodeIneligibleReason,
   withdrawalReasonByIneligibility,
@@ -30,7 +30,7 @@ import { resolveElectionPolicies, listElectionPolicyReasons, getElectionRankingC
 import type { WithdrawalReason } from "./withdrawal.ts"
 
 /** This node's layer 2 decision for a Service: the interfaces to answer ARP and NDP on, or the reason why it does not answer. */
-export type Layer2Decision =
+export type Layer2AnnouncementDecision =
   | {
       readonly kind: "announce"
       readonly interfaces: "all" | readonly string[]
@@ -51,8 +51,8 @@ export function decideLayer2Announcement(
   poolAdvertisements: readonly L2Advertisement[],
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-  scope: ElectionScope = {},
-): Verdict<Layer2Decision, Layer2Reason> {
+  scope: Layer2ElectionOptions = {},
+): Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   const me = view.nodeName
   const serving = listServingEndpoints(endpoints)
   if (serving.length === 0) return withhold("notOwner", { rule: "no-endpoints" })
@@ -81,7 +81,7 @@ export function decideLayer2Announcement(
   const [ip] = context.ips
   const precedence = { ...context.preferred, ...getElectionRankingCriteria(ip, policies) }
   const rank = (nodes: readonly string[]) =>
-    rankElectionCandidates(nodes, ip, (node) => computePreferenceScore(node, advertisements), precedence)
+    rankElectionCandidates(nodes, ip, (node) => computeNodePreferenceScore(node, advertisements), precedence)
   const { speakers } = view
   const checked = listNodesInElection(view, speakers, scope).map(
     (node): NodeEligibility => ({ node, reason: findElectionExclusion(node, context, speakers) }),
@@ -96,7 +96,7 @@ export function decideLayer2Announcement(
   if (services !== undefined) reasons.push({ rule: "shared-address", services })
   const own = findNodeIneligibleReason(view, me)
   const withdrawal =
-    own !== undefined && isReasonIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
+    own !== undefined && isIneligibilityIgnoredByMetallb(own) ? withdrawalReasonByIneligibility[own] : "notOwner"
   if (candidates.length === 0) return withhold(withdrawal, ...reasons, { rule: "no-candidates" })
 
   const ranked = rank(candidates)
@@ -121,7 +121,9 @@ export function decideLayer2Announcement(
 }
 
 /** Returns the elected node, or undefined if no election was held. */
-export const findLayer2Leader = ({ reasons }: Verdict<Layer2Decision, Layer2Reason>): string | undefined =>
+export const findLayer2Leader = ({
+  reasons,
+}: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>): string | undefined =>
   reasons.find((reason) => reason.rule === "election")?.candidates[0]?.node
 
 /**
@@ -129,24 +131,27 @@ export const findLayer2Leader = ({ reasons }: Verdict<Layer2Decision, Layer2Reas
  * this node cannot keep answering ARP and NDP until the takeover.
  */
 export function findHandOverTarget(
-  verdict: Verdict<Layer2Decision, Layer2Reason>,
+  verdict: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
   nodeName: string,
 ): string | undefined {
   const leader = findLayer2Leader(verdict)
   if (leader === undefined || leader === nodeName) return undefined
   const own = verdict.reasons.find((reason) => reason.rule === "candidate-excluded" && reason.node === nodeName)
   if (own?.rule !== "candidate-excluded") return leader
-  return isIneligibleReason(own.reason) && canAnswerUntilHandOver(own.reason) ? leader : undefined
+  return isIneligibleReason(own.reason) && canAnnounceUntilHandOver(own.reason) ? leader : undefined
 }
 
 /** Returns true if this node would be a candidate if it were not drained. */
-export function isExcludedOnlyByDrain({ reasons }: Verdict<Layer2Decision, Layer2Reason>, nodeName: string): boolean {
+export function isExcludedOnlyByDrain(
+  { reasons }: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>,
+  nodeName: string,
+): boolean {
   return reasons.some(
     (reason) =>
       reason.rule === "candidate-excluded" &&
       reason.node === nodeName &&
       isIneligibleReason(reason.reason) &&
-      isReasonIgnoredByMetallb(reason.reason),
+      isIneligibilityIgnoredByMetallb(reason.reason),
   )
 }
 
@@ -155,7 +160,7 @@ const isIneligibleReason = (reason: ElectionExclusionReason): reason is NodeInel
 
 function withhold(
   reason: WithdrawalReason,
-  ...reasons: readonly Layer2Reason[]
-): Verdict<Layer2Decision, Layer2Reason> {
+  ...reasons: readonly Layer2AnnouncementReason[]
+): Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason> {
   return { decision: { kind: "withhold", reason }, reasons }
 }

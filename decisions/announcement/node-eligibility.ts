@@ -47,11 +47,11 @@ export const hasDrainingTaint = (facts: NodeFacts): boolean =>
   isTainted(facts, outOfServiceTaint) || isTainted(facts, drainTaint)
 
 /** Returns true if MetalLB's speakers would still elect a node that Troupe considers ineligible for this reason. */
-export const isReasonIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
+export const isIneligibilityIgnoredByMetallb = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "exclude-label"
 
 /** Returns true if a node that is ineligible for this reason still works, and can answer until another takes over. */
-export const canAnswerUntilHandOver = (reason: NodeIneligibleReason): boolean =>
+export const canAnnounceUntilHandOver = (reason: NodeIneligibleReason): boolean =>
   reason !== "network-unavailable" && reason !== "out-of-service"
 
 /** The withdrawal reason that is logged for an ineligible node. */
@@ -65,7 +65,7 @@ export const withdrawalReasonByIneligibility: Readonly<Record<NodeIneligibleReas
 }
 
 /** Formats the reason as a clause about the node, such as "its speaker is stopping". */
-export function describeIneligibleReason(reason: NodeIneligibleReason): string {
+export function describeNodeIneligibleReason(reason: NodeIneligibleReason): string {
   switch (reason) {
     case "network-unavailable":
       return "its condition NetworkUnavailable is True"

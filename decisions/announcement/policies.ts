@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { hashAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
+import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../config/election-policy.ts"
 import type { L2Advertisement } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
@@ -13,7 +13,7 @@ export type ElectionPolicyInputs =
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
       /**
-       * The claims under the election policy `sticky`: by address hash (`hashAddress`) and node, the sequence number of the
+       * The claims under the election policy `sticky`: by address hash (`hashIpAddress`) and node, the sequence number of the
        * claim.
        */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
@@ -92,7 +92,7 @@ export function getElectionRankingCriteria(
 ): ElectionRankingCriteria {
   if (policies === undefined) return {}
   const { facts } = policies
-  const claims = policies.isSticky ? facts.claims.get(hashAddress(ip)) : undefined
+  const claims = policies.isSticky ? facts.claims.get(hashIpAddress(ip)) : undefined
   const spread = policies.isSpread ? facts.spread.orders.get(ip) : undefined
   return omitUndefined({ claims, spread })
 }

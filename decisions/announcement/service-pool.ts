@@ -1,4 +1,4 @@
-import { isEmptyOrMatchesAny } from "../../config/selector.ts"
+import { matchesAnySelectorOrIsEmpty } from "../../config/selector.ts"
 import type { Pool, ConfigurationSnapshot } from "../../config/snapshot.ts"
 import { getIpFamily, type Ip } from "../../protocols/ip.ts"
 import { prefixContains } from "../../protocols/prefix.ts"
@@ -34,7 +34,7 @@ export function findServicePool(
     .map(({ ip, pool }) => ({
       ip,
       advertisements: pool.l2Advertisements.filter(({ serviceSelectors }) =>
-        isEmptyOrMatchesAny(serviceSelectors, labels),
+        matchesAnySelectorOrIsEmpty(serviceSelectors, labels),
       ),
     }))
     .filter(({ advertisements }) => advertisements.length > 0)

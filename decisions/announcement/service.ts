@@ -3,11 +3,11 @@ import type { EndpointFacts, ServiceFacts } from "../../config/facts.ts"
 import type { Pool } from "../../config/snapshot.ts"
 import { type Ip, parseIp } from "../../protocols/ip.ts"
 import type { Verdict } from "../verdict.ts"
-import { type BgpDecision, type BgpReason, decideBgpAnnouncement } from "./bgp.ts"
-import type { ElectionScope } from "./candidates.ts"
+import { type BgpAnnouncementDecision, type BgpAnnouncementReason, decideBgpAnnouncement } from "./bgp.ts"
+import type { Layer2ElectionOptions } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import type { Layer2Reason } from "./layer2-reasons.ts"
-import { decideLayer2Announcement, type Layer2Decision } from "./layer2.ts"
+import type { Layer2AnnouncementReason } from "./layer2-reasons.ts"
+import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "./layer2.ts"
 import type { WithdrawalReason } from "./withdrawal.ts"
 import { findServicePool } from "./service-pool.ts"
 
@@ -20,8 +20,8 @@ export type AnnouncementDecision =
       readonly ips: readonly Ip[]
       /** The addresses that the layer 2 decision applies to. If the list is absent, it applies to all of `ips`. */
       readonly layer2Ips?: readonly Ip[]
-      readonly bgp: Verdict<BgpDecision, BgpReason>
-      readonly layer2: Verdict<Layer2Decision, Layer2Reason>
+      readonly bgp: Verdict<BgpAnnouncementDecision, BgpAnnouncementReason>
+      readonly layer2: Verdict<Layer2AnnouncementDecision, Layer2AnnouncementReason>
     }
   /** The Service is not announced by any protocol. */
   | { readonly kind: "stopped"; readonly reason: WithdrawalReason }
@@ -46,7 +46,7 @@ export function decideServiceAnnouncement(
   service: ServiceFacts | undefined,
   endpoints: EndpointFacts | undefined,
   view: ClusterView,
-  scope: ElectionScope = {},
+  scope: Layer2ElectionOptions = {},
 ): AnnouncementVerdict {
   if (service === undefined) return stop("serviceDeleted", { rule: "deleted" })
   if (!hasLoadBalancerClass(service, view.loadBalancerClass)) {

@@ -4,15 +4,15 @@ import {
   selectL2AdvertisementsForService,
   type Layer2ElectionContext,
   buildElectionContext,
-  computePreferenceScore,
+  computeNodePreferenceScore,
   type SharedAddressElection,
-  findNodeExclusionAssumingAlive,
+  findElectionExclusionIfAlive,
 } from "./candidates.ts"
 import type { ClusterView } from "./cluster-view.ts"
-import { compareElectionCandidates, type RankedCandidate, toRankedCandidate } from "./election.ts"
+import { compareElectionCandidates, type RankedElectionCandidate, toRankedElectionCandidate } from "./election.ts"
 import { getElectionRankingCriteria } from "./policies.ts"
 import { findLayer2AddressesAndPool } from "./service.ts"
-import { maxDeadSpeakersAhead, maxLiveSpeakersAhead } from "./failover-rank.ts"
+import { maxDeadSpeakersInFailoverRank, maxLiveSpeakersAheadOfStandby } from "./failover-rank.ts"
 
 /**
  * The few best-ranked nodes in a layer 2 election of a large cluster. An election among them gives the same leader and standbys
@@ -25,11 +25,11 @@ export interface ElectionShortlist {
    * The lowest-ranked candidate on the shortlist, which another node must outrank to be added. Absent if all candidates are
    * listed.
    */
-  readonly cutoff?: RankedCandidate
+  readonly cutoff?: RankedElectionCandidate
 }
 
 /** The Service, endpoints and cluster state from which a speaker elects the node that announces the Service. */
-export interface ElectionInput {
+export interface Layer2ElectionInput {
   readonly service: ServiceFacts | undefined
   readonly endpoints: EndpointFacts | undefined
   readonly view: ClusterView
@@ -43,25 +43,25 @@ const maxUnabridgedNodes = 8
  * Returns the few best-ranked nodes that can affect a Service's election. This costs one hash per speaker. Returns undefined if
  * all nodes must be considered: in a small cluster, and while a node is drained and MetalLB speakers are running.
  */
-export function buildElectionShortlist(input: ElectionInput): ElectionShortlist | undefined {
+export function buildElectionShortlist(input: Layer2ElectionInput): ElectionShortlist | undefined {
   const { nodes, speakers, speakerNodes, nodeName, withoutDrainSupport } = input.view
   if (nodes.size <= maxUnabridgedNodes || withoutDrainSupport !== undefined || speakers === "unknown") return undefined
   const context = buildContext(input)
   if (context === undefined) return { nodes: [] }
-  const candidates: RankedCandidate[] = []
-  const dead: RankedCandidate[] = []
-  const drained: RankedCandidate[] = []
+  const candidates: RankedElectionCandidate[] = []
+  const dead: RankedElectionCandidate[] = []
+  const drained: RankedElectionCandidate[] = []
   const considered = speakers === "off" ? nodes.keys() : (speakerNodes ?? speakers.union(nodes))
   for (const node of context.local?.isRequired === true ? context.local.byNode.keys() : considered) {
     const ranked = rankNode(context, node)
-    if (!isBefore(ranked, candidates[maxLiveSpeakersAhead]) || !hasSpeaker(node, input.view)) continue
-    const reason = findNodeExclusionAssumingAlive(node, context)
-    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersAhead)
+    if (!isBefore(ranked, candidates[maxLiveSpeakersAheadOfStandby]) || !hasSpeaker(node, input.view)) continue
+    const reason = findElectionExclusionIfAlive(node, context)
+    if (reason === "drain-command") insert(drained, ranked, maxDeadSpeakersInFailoverRank)
     else if (reason !== undefined) continue
-    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAhead + 1)
-    else insert(dead, ranked, maxDeadSpeakersAhead)
+    else if (speakers === "off" || speakers.has(node)) insert(candidates, ranked, maxLiveSpeakersAheadOfStandby + 1)
+    else insert(dead, ranked, maxDeadSpeakersInFailoverRank)
   }
-  const cutoff = candidates[maxLiveSpeakersAhead]
+  const cutoff = candidates[maxLiveSpeakersAheadOfStandby]
   const listed = [...candidates, ...[...dead, ...drained].filter((ranked) => isBefore(ranked, cutoff))]
   const { claims, spread = [] } = getElectionRankingCriteria(context.ips[0], context.policies)
   const names = new Set([nodeName, ...listed.map(({ node }) => node), ...(claims?.keys() ?? []), ...spread])
@@ -69,10 +69,14 @@ export function buildElectionShortlist(input: ElectionInput): ElectionShortlist 
 }
 
 /** Returns true if a changed node must be added to the election's shortlist of best-ranked nodes. `input` has the new state. */
-export function belongsOnElectionShortlist(node: string, { cutoff }: ElectionShortlist, input: ElectionInput): boolean {
+export function belongsOnElectionShortlist(
+  node: string,
+  { cutoff }: ElectionShortlist,
+  input: Layer2ElectionInput,
+): boolean {
   const context = buildContext(input)
   if (context === undefined || !isBefore(rankNode(context, node), cutoff)) return false
-  const reason = findNodeExclusionAssumingAlive(node, context)
+  const reason = findElectionExclusionIfAlive(node, context)
   return reason === undefined || reason === "drain-command"
 }
 
@@ -81,7 +85,7 @@ export function hasSpeaker(node: string, { speakers, speakerNodes, nodes }: Clus
   return (speakerNodes ?? nodes).has(node) || (typeof speakers !== "string" && speakers.has(node))
 }
 
-function buildContext({ service, endpoints, view, shared }: ElectionInput): Layer2ElectionContext | undefined {
+function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput): Layer2ElectionContext | undefined {
   const found = service && findLayer2AddressesAndPool(service, view)
   if (service === undefined || found === undefined) return undefined
   const advertisements = selectL2AdvertisementsForService(service, found.pool.l2Advertisements)
@@ -91,13 +95,13 @@ function buildContext({ service, endpoints, view, shared }: ElectionInput): Laye
 }
 
 /** Computes a node's sort key without the policies `sticky` and `spread`. The nodes that they prefer are always shortlisted. */
-const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedCandidate =>
-  toRankedCandidate(node, ips[0], computePreferenceScore(node, advertisements), preferred)
+const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
+  toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)
 
-const isBefore = (ranked: RankedCandidate, cutoff: RankedCandidate | undefined): boolean =>
+const isBefore = (ranked: RankedElectionCandidate, cutoff: RankedElectionCandidate | undefined): boolean =>
   cutoff === undefined || compareElectionCandidates(ranked, cutoff) < 0
 
-function insert(best: RankedCandidate[], ranked: RankedCandidate, maxLength: number): void {
+function insert(best: RankedElectionCandidate[], ranked: RankedElectionCandidate, maxLength: number): void {
   const index = best.findIndex((other) => isBefore(ranked, other))
   best.splice(index < 0 ? best.length : index, 0, ranked)
   if (best.length > maxLength) best.pop()

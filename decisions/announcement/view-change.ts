@@ -1,12 +1,17 @@
 import { isDeepStrictEqual } from "node:util"
-import { hashAddress } from "../../cluster/node-meta.ts"
+import { hashIpAddress } from "../../cluster/node-meta.ts"
 import type { ConfigurationSnapshot } from "../../config/snapshot.ts"
 import type { Ip } from "../../protocols/ip.ts"
 import type { ClusterView } from "./cluster-view.ts"
 import { hasLocalTrafficPolicy } from "./endpoints.ts"
 import { findNodeIneligibleReason } from "./node-eligibility.ts"
 import type { NodeSubnets } from "./policies.ts"
-import { type ElectionInput, belongsOnElectionShortlist, hasSpeaker, type ElectionShortlist } from "./shortlist.ts"
+import {
+  type Layer2ElectionInput,
+  belongsOnElectionShortlist,
+  hasSpeaker,
+  type ElectionShortlist,
+} from "./shortlist.ts"
 
 /** The changes in the cluster state (`ClusterView`) that can affect which node announces a Service. */
 export interface ClusterViewChange {
@@ -14,7 +19,7 @@ export interface ClusterViewChange {
   readonly nodes: readonly string[]
   /** The changed nodes that may now rank higher in layer 2 elections, for example because their speaker came back. */
   readonly promoted: readonly string[]
-  /** The hashes (`hashAddress`) of the addresses whose preferred nodes changed under the election policy `sticky` or `spread`. */
+  /** The hashes (`hashIpAddress`) of the addresses whose preferred nodes changed under the election policy `sticky` or `spread`. */
   readonly addressTags: ReadonlySet<number>
 }
 
@@ -53,10 +58,10 @@ export function compareClusterViews(before: ClusterView, after: ClusterView): Cl
 export function isAffectedByClusterChange(
   { nodes, promoted, addressTags }: ClusterViewChange,
   { ips, shortlist }: { readonly ips: readonly Ip[]; readonly shortlist: ElectionShortlist | undefined },
-  input: ElectionInput,
+  input: Layer2ElectionInput,
 ): boolean {
   const { service, endpoints, shared } = input
-  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashAddress(ip)))) return true
+  if (addressTags.size > 0 && (shared?.ips ?? ips).some((ip) => addressTags.has(hashIpAddress(ip)))) return true
   if (shortlist === undefined) return nodes.length > 0
   if (nodes.some((node) => shortlist.nodes.includes(node))) return true
   // With `externalTrafficPolicy: Local`, the BGP decision also depends on the state of the other nodes that have endpoints.
@@ -131,7 +136,7 @@ function findChangedAddresses(
   if (before?.kind !== "on" || after?.kind !== "on") return new Set()
   return new Set([
     ...findChangedKeys(before.claims, after.claims),
-    ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashAddress),
+    ...findChangedKeys(before.spread.orders, after.spread.orders).map(hashIpAddress),
   ])
 }
 

@@ -14,13 +14,13 @@ import { DataqueryBuilder, PromQueryFormat } from "@grafana/grafana-foundation-s
 import { PanelBuilder as StatBuilder } from "@grafana/grafana-foundation-sdk/stat"
 import { PanelBuilder as TableBuilder } from "@grafana/grafana-foundation-sdk/table"
 import { PanelBuilder as GraphBuilder } from "@grafana/grafana-foundation-sdk/timeseries"
-import { type GrafanaPanelSpec, dashboardRows } from "./panels.ts"
+import { type GrafanaPanelSpec, grafanaDashboardRows } from "./panels.ts"
 
 const source = { type: "prometheus", uid: "${datasource}" }
 const metric = /\b(?:troupe|metallb|process|nodejs|workqueue|controller_runtime|rest_client)_\w+/g
 
 /** Adds the dashboard's cluster and instance variables as label matchers to each metric of a query. */
-export function applyDashboardVariables(
+export function addGrafanaVariablesToQuery(
   expr: string,
   { isClusterWide }: Pick<GrafanaPanelSpec, "isClusterWide">,
 ): string {
@@ -39,7 +39,7 @@ export function buildGrafanaDashboard(): Dashboard {
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"))
     .withVariable(buildVariable("cluster", "Cluster"))
     .withVariable(buildVariable("instance", "Node or Pod"))
-  for (const { title, panels } of dashboardRows) {
+  for (const { title, panels } of grafanaDashboardRows) {
     builder.withRow(new RowBuilder(title))
     for (const panel of panels) builder.withPanel(buildPanel(panel))
   }
@@ -69,7 +69,7 @@ function buildPanel(spec: GrafanaPanelSpec) {
   for (const [i, { expr, legend }] of spec.queries.entries()) {
     const query = new DataqueryBuilder()
       .refId("AB"[i] ?? "")
-      .expr(applyDashboardVariables(expr, spec))
+      .expr(addGrafanaVariablesToQuery(expr, spec))
       .legendFormat(legend)
     query.datasource(source)
     if (spec.shows === "table") query.format(PromQueryFormat.Table)

@@ -32,14 +32,14 @@ export interface GrafanaPanelSpec {
   readonly emptyText?: string
 }
 
-export interface DashboardRow {
+export interface GrafanaDashboardRow {
   readonly title: string
   readonly panels: readonly GrafanaPanelSpec[]
 }
 
 const defineQuery = (expr: string, legend: string): readonly GrafanaPanelQuery[] => [{ expr, legend }]
 
-export const dashboardRows: readonly DashboardRow[] = [
+export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
   {
     title: "Now",
     panels: [

@@ -1,6 +1,6 @@
 import fs from "node:fs"
 import { Command } from "commander"
-import { buildImage, getImageName, supportedImagePlatforms } from "./image.ts"
+import { buildContainerImage, getImageName, supportedImagePlatforms } from "./image.ts"
 
 // The entry point of `npm run image`.
 const { platform, output } = new Command("npm run image --")
@@ -35,7 +35,7 @@ if (fs.lstatSync(output, { throwIfNoEntry: false })?.isFile() === false) {
   process.exit(1)
 }
 
-const { name, digest, file } = await buildImage(output, wanted)
+const { name, digest, file } = await buildContainerImage(output, wanted)
 console.log(
   `${name}@${digest}\n${file}: ${(fs.statSync(file).size / 1e6).toFixed(1)} MB, for ${wanted.map(formatPlatform).join(", ")}`,
 )

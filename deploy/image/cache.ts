@@ -11,7 +11,7 @@ export function ensureImageCacheDirectory(...names: readonly string[]): string {
 }
 
 /** Writes a file through a temporary file and a rename, so that readers never see a part of it. */
-export function writeAtomically(file: string, bytes: Uint8Array): void {
+export function writeFileAtomically(file: string, bytes: Uint8Array): void {
   const temporary = `${file}.${process.pid}`
   fs.writeFileSync(temporary, bytes)
   fs.renameSync(temporary, file)

@@ -4,13 +4,13 @@ import { fileURLToPath } from "node:url"
 import { fetchDebianFiles } from "./debian.ts"
 import { type ImageLayerFile, buildLayerTar } from "./layer.ts"
 import { fetchNpmFiles } from "./npm-package.ts"
-import { type OciPlatform, type PlatformImage, writeOciArchive } from "./oci.ts"
+import { type OciPlatform, type SinglePlatformOciImage, writeOciArchive } from "./oci.ts"
 import {
   bundleTroupeProgram,
   imageEntrypoint,
   fetchKoffiFiles,
   nodeJsArchitectureNames,
-  buildLauncherFiles,
+  buildImageLauncherScripts,
 } from "./program.ts"
 import { placeholderImageRepository } from "./repository.ts"
 
@@ -22,7 +22,7 @@ export const supportedImagePlatforms: readonly OciPlatform[] = [
   { os: "linux", architecture: "arm64" },
 ]
 
-export interface BuiltImage {
+export interface BuiltContainerImage {
   /** The archive: an OCI image layout as tar, as `ctr images import` and `skopeo` read it. */
   readonly file: string
   /** The image reference, as `<repository>:<version>`. */
@@ -37,13 +37,13 @@ export function getImageName(repository = placeholderImageRepository): string {
 }
 
 /** Builds the image and writes it to `file` as an OCI archive. The build is reproducible. */
-export async function buildImage(
+export async function buildContainerImage(
   file: string,
   targetPlatforms: readonly OciPlatform[] = supportedImagePlatforms,
   name = getImageName(),
-): Promise<BuiltImage> {
-  const program = [...(await bundleTroupeProgram(project)), ...buildLauncherFiles()]
-  const images: PlatformImage[] = []
+): Promise<BuiltContainerImage> {
+  const program = [...(await bundleTroupeProgram(project)), ...buildImageLauncherScripts()]
+  const images: SinglePlatformOciImage[] = []
   for (const platform of targetPlatforms) {
     images.push({
       platform,

@@ -1,12 +1,12 @@
 import { SourceMap, type SourceMapPayload } from "node:module"
 import path from "node:path"
-import { isLoggingSourceFile } from "../../daemon/log-caller.ts"
+import { isLoggerOrRuntimeSourceFile } from "../../daemon/log-caller.ts"
 
 /** Matches at the column that V8 reports for the calls `log.info(…)` and `log[level](…)`. */
 const logCall = /\b(?:debug|info|warn|error)\(|(?<=\])\(/g
 
 const isCaller = (source: string) =>
-  source.endsWith(".ts") && !source.includes("node_modules/") && !isLoggingSourceFile(source)
+  source.endsWith(".ts") && !source.includes("node_modules/") && !isLoggerOrRuntimeSourceFile(source)
 
 /**
  * Maps the log calls in one bundled file to their sources, as in `["speaker.mjs:12:40", "announcer.ts:120"]`. A daemon loads

@@ -4,7 +4,7 @@ import path from "node:path"
 import { pipeline } from "node:stream/promises"
 import { gzipSync } from "node:zlib"
 import tar from "tar-stream"
-import { ensureImageCacheDirectory, writeAtomically } from "./cache.ts"
+import { ensureImageCacheDirectory, writeFileAtomically } from "./cache.ts"
 
 /** A target platform, as in the OCI image specification. */
 export interface OciPlatform {
@@ -13,7 +13,7 @@ export interface OciPlatform {
 }
 
 /** The layers and configuration of the image for one platform. */
-export interface PlatformImage {
+export interface SinglePlatformOciImage {
   readonly platform: OciPlatform
   /** Uncompressed tar archives with a description, base layer first. */
   readonly layers: readonly { readonly description: string; readonly tar: Uint8Array }[]
@@ -37,7 +37,11 @@ const media = {
 }
 
 /** Writes a multi-platform OCI image layout as a tar file. Returns the digest of its index. */
-export async function writeOciArchive(file: string, name: string, images: readonly PlatformImage[]): Promise<string> {
+export async function writeOciArchive(
+  file: string,
+  name: string,
+  images: readonly SinglePlatformOciImage[],
+): Promise<string> {
   const blobs = new Map<string, Uint8Array>()
   const addBlob = (mediaType: string, bytes: Uint8Array): Descriptor => {
     const digest = `sha256:${hash("sha256", bytes)}`
@@ -88,6 +92,6 @@ function compressLayer(tar: Uint8Array): Uint8Array {
   )
   if (fs.existsSync(cacheFile)) return fs.readFileSync(cacheFile)
   const bytes = gzipSync(tar, { level: 9 })
-  writeAtomically(cacheFile, bytes)
+  writeFileAtomically(cacheFile, bytes)
   return bytes
 }

@@ -16,7 +16,7 @@ export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
 const bundleDirectory = "app"
 const mainFile = `/${bundleDirectory}/main.mjs`
 /** The path in the image of the file with Troupe's licence and the licences of the bundled libraries. */
-export const licencesFile = "usr/share/doc/troupe/copyright"
+export const imageLicencesFilePath = "usr/share/doc/troupe/copyright"
 
 /**
  * Limits V8's semi-spaces to 1 MB, which saves 6 MB in a speaker. A shebang line takes only one flag, and NODE_OPTIONS
@@ -116,7 +116,7 @@ export async function bundleTroupeProgram(project: string): Promise<ImageLayerFi
     },
     { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },
     {
-      path: licencesFile,
+      path: imageLicencesFilePath,
       content: collectLicences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
     },
   ]
@@ -154,7 +154,7 @@ export async function fetchKoffiFiles(project: string, { architecture }: OciPlat
 }
 
 /** Returns the launcher scripts. MetalLB's chart and operator start `/speaker` and `/controller`. `/troupe` is the CLI. */
-export function buildLauncherFiles(): ImageLayerFile[] {
+export function buildImageLauncherScripts(): ImageLayerFile[] {
   const createLauncher = (name: string, script: string): ImageLayerFile => ({
     path: name,
     isExecutable: true,

@@ -3,9 +3,9 @@ import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { Command } from "commander"
-import { writeAtomically } from "../image/cache.ts"
+import { writeFileAtomically } from "../image/cache.ts"
 import { fetchDebianFiles } from "../image/debian.ts"
-import { buildImage, getImageName, supportedImagePlatforms } from "../image/image.ts"
+import { buildContainerImage, getImageName, supportedImagePlatforms } from "../image/image.ts"
 import { isQualifiedImageRepository, placeholderImageRepository } from "../image/repository.ts"
 import { buildChartArchive, buildCliNpmPackage, renderManifests, readPackageJson } from "./files.ts"
 import { buildSbom } from "./sbom.ts"
@@ -33,7 +33,7 @@ try {
 }
 
 const image = `troupe-${version}-image.tar`
-await buildImage(path.join(output, image), supportedImagePlatforms, getImageName(repository))
+await buildContainerImage(path.join(output, image), supportedImagePlatforms, getImageName(repository))
 const debian = [...(await fetchDebianFiles("amd64")), ...(await fetchDebianFiles("arm64"))]
 const files = {
   [`troupe-${version}.tgz`]: await buildChartArchive(project, repository),
@@ -42,13 +42,13 @@ const files = {
   [`troupe-command-${version}.tgz`]: await buildCliNpmPackage(project),
   [`troupe-${version}.cdx.json`]: buildSbom(project, debian),
 }
-for (const [name, content] of Object.entries(files)) writeAtomically(path.join(output, name), Buffer.from(content))
+for (const [name, content] of Object.entries(files)) writeFileAtomically(path.join(output, name), Buffer.from(content))
 
 const checksums = [image, ...Object.keys(files)]
   .sort()
   .map((name) => `${hash("sha256", fs.readFileSync(path.join(output, name)))}  ${name}\n`)
   .join("")
-writeAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
+writeFileAtomically(path.join(output, "SHA256SUMS"), Buffer.from(checksums))
 process.stdout.write(checksums)
 if (repository === placeholderImageRepository) {
   console.error(`Nodes cannot pull ${getImageName()}. Import ${image} on each node, or set --repository.`)

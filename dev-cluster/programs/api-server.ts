@@ -18,8 +18,8 @@ import { loadApiServerClient } from "../../kubernetes/client/load.ts"
 import { isProgramInstalled } from "../../lab/run.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import type { KubernetesApiCall } from "../roles.ts"
-import { buildAuditArguments, readAuditedApiCalls } from "./audit.ts"
-import { getClusterBinaryPath, findMissingBuildPrerequisite } from "./build.ts"
+import { writeAuditPolicyAndGetFlags, readAuditedApiCalls } from "./audit.ts"
+import { getClusterBinaryPath, findMissingGoBuildPrerequisite } from "./build.ts"
 import { killAndWait } from "../process.ts"
 
 /** Paths of etcd and kube-apiserver. The latter may have to be built first. */
@@ -41,7 +41,7 @@ export async function findApiServerBinaries(): Promise<ApiServerBinaries | strin
       : `needs etcd and kube-apiserver in KUBEBUILDER_ASSETS (${assets})`
   }
   if (!(await isProgramInstalled("etcd"))) return "needs etcd (Debian: etcd-server), or KUBEBUILDER_ASSETS"
-  const reason = findMissingBuildPrerequisite()
+  const reason = findMissingGoBuildPrerequisite()
   return reason === undefined
     ? { etcd: "etcd", kubeApiServer: () => getClusterBinaryPath("kube-apiserver") }
     : `${reason}, or KUBEBUILDER_ASSETS`
@@ -86,8 +86,8 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
   }
   try {
     children.push(startEtcd(binaries.etcd, directory))
-    const [token = ""] = writeApiServerCredentials(directory, [adminUser]).values()
-    const audit = buildAuditArguments(directory)
+    const [token = ""] = writeApiServerCredentials(directory, [apiServerAdminUser]).values()
+    const audit = writeAuditPolicyAndGetFlags(directory)
     // Retry with a new port, because another process may bind the free port before the API server does.
     for (let attempt = 1; ; attempt++) {
       const port = await findFreePort()
@@ -157,15 +157,18 @@ function startEtcd(program: string, directory: string): ChildProcess {
 }
 
 /** A user of the API server, as a line of its token file. */
-export interface ApiUser {
+export interface ApiServerUser {
   readonly name: string
   readonly group?: string
 }
 
-export const adminUser: ApiUser = { name: "admin", group: "system:masters" }
+export const apiServerAdminUser: ApiServerUser = { name: "admin", group: "system:masters" }
 
 /** Writes the ServiceAccount signing key and the token file. Returns the tokens by user name. */
-export function writeApiServerCredentials(directory: string, users: readonly ApiUser[]): ReadonlyMap<string, string> {
+export function writeApiServerCredentials(
+  directory: string,
+  users: readonly ApiServerUser[],
+): ReadonlyMap<string, string> {
   const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey
   const pem = key.export({ type: "pkcs1", format: "pem" })
   writeFileSync(path.join(directory, "service-account.key"), pem, { mode: 0o600 })

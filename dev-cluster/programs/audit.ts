@@ -2,15 +2,15 @@ import { readFileSync, writeFileSync } from "node:fs"
 import path from "node:path"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { getObjectAt, asString } from "../../kubernetes/client/json.ts"
-import { systemNamespace } from "../../lab/objects.ts"
+import { labInstallNamespace } from "../../lab/objects.ts"
 import type { KubernetesApiCall } from "../roles.ts"
 
 const policyFile = "audit-policy.json"
 const logFile = "audit.log"
-const accountPrefix = `system:serviceaccount:${systemNamespace}:`
+const accountPrefix = `system:serviceaccount:${labInstallNamespace}:`
 
 /** Writes the audit policy into the API server's directory, and returns the flags that enable it. */
-export function buildAuditArguments(directory: string): readonly string[] {
+export function writeAuditPolicyAndGetFlags(directory: string): readonly string[] {
   const users = ["controller", "speaker"].map((account) => `${accountPrefix}${account}`)
   const policy = {
     apiVersion: "audit.k8s.io/v1",

@@ -41,7 +41,7 @@ export const clusterBinaryBuilder = createGoBinaryBuilder({
 })
 
 /** Returns what this machine lacks to build the binaries, or undefined if they are cached or can be built. */
-export const findMissingBuildPrerequisite = clusterBinaryBuilder.findMissingPrerequisite
+export const findMissingGoBuildPrerequisite = clusterBinaryBuilder.findMissingPrerequisite
 export const areClusterBinariesBuilt = clusterBinaryBuilder.isBuilt
 /** Returns the path of a binary, and builds all binaries first if they are not cached. */
 export const getClusterBinaryPath = async (name: ClusterBinaryName): Promise<string> =>

@@ -5,8 +5,8 @@ import {
   type AllocationRefusal,
 } from "../../decisions/allocation/reasons.ts"
 import { getRequestedPool } from "../../decisions/allocation/request.ts"
-import { quoteText } from "../../common/plain-text.ts"
-import type { CauseExplanation, DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import { quoteUntrustedText } from "../../common/plain-text.ts"
+import type { FailureCauseExplanation, DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import { findCompetingStatusWriter } from "../flapping.ts"
 import { findResourceInWrongNamespace } from "../misplaced.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
@@ -14,7 +14,7 @@ import type { DiagnosisInput } from "../input.ts"
 import { listServiceAddresses, formatList, deduplicate, selectSingularOrPlural } from "../text.ts"
 
 /** Checks that the Service has usable addresses, and explains why the controller assigns none. */
-export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceCheck[] {
+export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { allocation } = input
   const conflict = findCompetingStatusWriter(input)
   if (conflict !== undefined) return [buildFailedCheck({}, conflict)]
@@ -28,7 +28,10 @@ export function checkAddressAssignment(input: DiagnosisInput): readonly ServiceC
 }
 
 /** Checks whether the address belongs to a node. Such an address works only while that node announces the Service. */
-function checkNodeAddress({ nodes, pool, announced, installNamespace }: DiagnosisInput, address: string): ServiceCheck {
+function checkNodeAddress(
+  { nodes, pool, announced, installNamespace }: DiagnosisInput,
+  address: string,
+): ServiceDiagnosticCheck {
   const owner = nodes
     .values()
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
@@ -119,7 +122,7 @@ function explainReason(
   input: DiagnosisInput,
   last: AllocationReason,
   reasons: readonly AllocationReason[],
-): CauseExplanation | undefined {
+): FailureCauseExplanation | undefined {
   const { installNamespace, service } = input
   switch (last.kind) {
     case "no-pools":
@@ -176,14 +179,14 @@ function explainReason(
   }
 }
 
-const explainInvalidRequest = ({ service }: DiagnosisInput): CauseExplanation => ({
+const explainInvalidRequest = ({ service }: DiagnosisInput): FailureCauseExplanation => ({
   cause: "request-invalid",
   reason: "its address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
 /** Explains why a requested address or pool was refused. */
-function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): CauseExplanation {
+function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): FailureCauseExplanation {
   const { installNamespace, service } = input
   const edit = `kubectl -n ${service.namespace} edit service ${service.name}`
   switch (refusal.kind) {
@@ -193,7 +196,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
       return (
         findResourceInWrongNamespace(input, ["IPAddressPool"], refusal.pool) ?? {
           cause: "pool-unknown",
-          reason: `the requested pool ${quoteText(refusal.pool)} does not exist in namespace ${installNamespace}`,
+          reason: `the requested pool ${quoteUntrustedText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
               text: "Correct the annotation metallb.io/address-pool. To list the pools",
@@ -267,7 +270,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
     case "request-pool":
       return {
         cause: "request-invalid",
-        reason: `the requested address is not in the requested pool ${quoteText(refusal.pool)}`,
+        reason: `the requested address is not in the requested pool ${quoteUntrustedText(refusal.pool)}`,
         fix: [{ text: "Remove either the address request or the pool request", run: edit }],
       }
     case "none-available":
@@ -286,7 +289,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Caus
 function explainExhaustedPools(
   { installNamespace, pools, service }: DiagnosisInput,
   refusals: readonly Extract<AllocationRefusal, { kind: "pool-exhausted" }>[],
-): CauseExplanation {
+): FailureCauseExplanation {
   const lacking = refusals.map(({ pool, wanted }) => {
     const blocks = pools.find(({ name }) => name === pool)?.blocks
     const families = wanted.filter((family) => blocks?.every((block) => block.family !== family))
@@ -314,7 +317,7 @@ function explainExhaustedPools(
 }
 
 /** Explains why no pool assigned an address automatically. */
-function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): CauseExplanation {
+function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): FailureCauseExplanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
   const full = skipped.flatMap(({ reasons }) =>
     reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],

@@ -1,7 +1,7 @@
 import { reachableCondition } from "../../decisions/service-conditions.ts"
-import type { ServiceCheck } from "../diagnosis.ts"
+import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import { buildFailedCheck, buildPassedCheck } from "../checks.ts"
 import { listServiceAddresses, formatList, describeUnreachableAddresses, deduplicate } from "../text.ts"
 import { explainMissingInterface } from "./unannounced/layer2.ts"
@@ -10,7 +10,10 @@ import { listElectionCandidates } from "./unannounced/reasons.ts"
 import { explainBgpSessionDownCondition, explainBgpSessionsDown } from "./sessions.ts"
 
 /** Checks that a node announces the Service. Layer 2 and BGP must both work, because they serve different clients. */
-export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkServiceAnnounced(
+  input: DiagnosisInput,
+  plan: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp, verdicts } = input.announced
   if (layer2 === undefined && bgp.length === 0) {
     const effect = describeUnreachableAddresses(listServiceAddresses(input))
@@ -34,7 +37,7 @@ export function checkAnnounced(input: DiagnosisInput, plan: ProbePlan): readonly
   ]
 }
 
-function checkSessions(input: DiagnosisInput, { nextHops }: ProbePlan): ServiceCheck {
+function checkSessions(input: DiagnosisInput, { nextHops }: DiagnosisProbePlan): ServiceDiagnosticCheck {
   const { sessions = [], service, announced } = input
   const [first] = sessions
   if (nextHops.length === 0 && first !== undefined) return buildFailedCheck({}, explainBgpSessionsDown(input, first))

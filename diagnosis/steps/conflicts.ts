@@ -1,4 +1,4 @@
-import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
+import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedNeighborReply } from "../observations.ts"
@@ -31,7 +31,7 @@ export function findAddressConflict(
   }
 }
 
-function explainOtherHost(input: DiagnosisInput, address: string, mac: string): CauseExplanation {
+function explainOtherHost(input: DiagnosisInput, address: string, mac: string): FailureCauseExplanation {
   const neighbours = input.speakers.flatMap((node) => getProbeObservation(input, node, "interfaces")?.neighbours ?? [])
   const addresses = deduplicate(
     neighbours.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
@@ -52,7 +52,12 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
   }
 }
 
-function explainOtherNode(input: DiagnosisInput, address: string, other: string, leader: string): CauseExplanation {
+function explainOtherNode(
+  input: DiagnosisInput,
+  address: string,
+  other: string,
+  leader: string,
+): FailureCauseExplanation {
   const interfaces = listNodeInterfaces(input, other)
   const isIpv4 = !address.includes(":")
   const answersAll = isIpv4 && interfaces.some(({ arpIgnore, canAnnounce }) => canAnnounce && arpIgnore === 0)

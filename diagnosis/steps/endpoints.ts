@@ -1,15 +1,15 @@
-import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { EndpointConnectionResult } from "../observations.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   buildMissingProbeResultCheck,
   buildPassedCheck,
   getProbeObservation,
-  buildUnknownCheck,
+  buildInconclusiveCheck,
 } from "../checks.ts"
-import { isSameFamily } from "../subnets.ts"
+import { isSameIpFamily } from "../subnets.ts"
 import {
   listServiceAddresses,
   formatList,
@@ -20,7 +20,10 @@ import {
 } from "../text.ts"
 
 /** Checks that each announcing node can connect to each endpoint that it forwards to, on each TCP target port. */
-export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan): readonly ServiceCheck[] {
+export function checkEndpoints(
+  input: DiagnosisInput,
+  { announcers }: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   const { ports, externalTrafficPolicy } = input.service
   if (!ports.some(({ protocol }) => protocol === "TCP"))
     return [{ result: "not-applicable", message: "the Service has no TCP port" }]
@@ -31,7 +34,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
       (endpoint) =>
         endpoint.ready &&
         (externalTrafficPolicy !== "Local" || endpoint.node === node) &&
-        listServiceAddresses(input).some((address) => isSameFamily(address, endpoint.address)),
+        listServiceAddresses(input).some((address) => isSameIpFamily(address, endpoint.address)),
     )
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
@@ -41,7 +44,7 @@ export function checkEndpoints(input: DiagnosisInput, { announcers }: ProbePlan)
     })
     if (observation.omitted > 0)
       return [
-        buildUnknownCheck(
+        buildInconclusiveCheck(
           { node },
           `${pluralize(observation.omitted, "endpoint port")} went untested because the Service has too many endpoints`,
         ),

@@ -1,18 +1,23 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type { CauseExplanation, DiagnosisFinding, ServiceCheck, CheckSubject } from "../diagnosis.ts"
+import type {
+  FailureCauseExplanation,
+  DiagnosisFinding,
+  ServiceDiagnosticCheck,
+  DiagnosticCheckTarget,
+} from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { PortProbeResult, ServicePort } from "../observations.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
   buildMissingProbeResultCheck,
   buildPassedCheck,
   getProbeObservation,
-  buildUnknownCheck,
+  buildInconclusiveCheck,
   buildUntestableCheck,
 } from "../checks.ts"
-import { findInterfacesInSubnet, listNodeInterfaces, isSameFamily, findSubnet } from "../subnets.ts"
+import { findInterfacesInSubnet, listNodeInterfaces, isSameIpFamily, findSubnet } from "../subnets.ts"
 import {
   listServiceAddresses,
   formatList,
@@ -22,14 +27,14 @@ import {
   isAddressAnnouncedBy,
 } from "../text.ts"
 import { isDroppedByRpFilter } from "./return-path.ts"
-import { collectRouterProbes } from "./routes.ts"
+import { groupProbeResultsByRouter } from "./routes.ts"
 
 type Probe = PortProbeResult & { readonly from: string }
 
 /** One way by which client traffic reaches one address: an announcing node, or a router. */
 interface Path {
   readonly kind: "layer2" | "next-hop" | "router"
-  readonly subject: CheckSubject & { readonly address: string }
+  readonly subject: DiagnosticCheckTarget & { readonly address: string }
   /** The name of the node or BGPPeer through which client traffic arrives. */
   readonly name: string
   readonly probes: readonly Probe[]
@@ -37,12 +42,12 @@ interface Path {
 
 /** Returns true if `loadBalancerSourceRanges` admits the source. kube-proxy applies each IP family separately. */
 function isAllowed({ sourceRanges }: DiagnosisInput, source: string): boolean {
-  const ranges = sourceRanges.filter((range) => isSameFamily(range, source))
+  const ranges = sourceRanges.filter((range) => isSameIpFamily(range, source))
   return ranges.length === 0 || findSubnet(source, ranges) !== undefined
 }
 
 /** Checks that `loadBalancerSourceRanges` admits the client that the user named. */
-export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[] {
+export function checkSourceRanges(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const { client, sourceRanges, service } = input
   if (client === undefined || isAllowed(input, client)) return []
   return [
@@ -62,7 +67,10 @@ export function checkSourceRanges(input: DiagnosisInput): readonly ServiceCheck[
 }
 
 /** Checks each port of each address on each announcing node and through each router. */
-export function checkServicePortsReachable(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkServicePortsReachable(
+  input: DiagnosisInput,
+  plan: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   const { leader, resolvers, nextHops } = plan
   const checkPath = (path: Path) => input.service.ports.map((port) => checkPort(input, path, port))
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
@@ -92,7 +100,7 @@ export function checkServicePortsReachable(input: DiagnosisInput, plan: ProbePla
       }),
     ]
   })
-  const routed = collectRouterProbes(input, plan).flatMap(({ address, peer, probes }) =>
+  const routed = groupProbeResultsByRouter(input, plan).flatMap(({ address, peer, probes }) =>
     checkPath({ kind: "router", subject: { address }, name: peer, probes }),
   )
   return [...direct, ...routed]
@@ -100,12 +108,12 @@ export function checkServicePortsReachable(input: DiagnosisInput, plan: ProbePla
 
 const describePath = ({ kind, name }: Path): string => `${kind === "router" ? "through" : "on"} ${name}`
 
-function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceCheck {
+function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: ServicePort): ServiceDiagnosticCheck {
   const subject = { ...path.subject, protocol, port }
   const [name, place] = [formatPorts([subject]), describePath(path)]
   if (protocol !== "TCP" && protocol !== "UDP") return buildUntestableCheck(subject, name, `${protocol} is not probed`)
   const all = path.probes.filter((probe) => probe.protocol === protocol && probe.port === port)
-  if (all.length === 0) return buildUnknownCheck(subject, `${name} was not probed ${place}`)
+  if (all.length === 0) return buildInconclusiveCheck(subject, `${name} was not probed ${place}`)
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
@@ -197,7 +205,7 @@ function findSegmentProblem(
   input: DiagnosisInput,
   { name: node, probes }: Path,
   probe: Probe,
-): CauseExplanation | undefined {
+): FailureCauseExplanation | undefined {
   const { address, mac, source = "" } = probe
   const findInterfaceName = (linkMac: string) =>
     listNodeInterfaces(input, node).find((link) => link.mac === linkMac)?.name ?? linkMac

@@ -1,6 +1,6 @@
 import { ipFromNumber } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
-import type { CauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
+import type { FailureCauseExplanation, DiagnosisFinding } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { ObservedInterface } from "../observations.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findAttachedSubnet } from "../subnets.ts"
@@ -16,7 +16,11 @@ export function findInterfaceProblem(
   return found && { ...found, effect: describeUnreachableAddresses([address]), measured: found.reason }
 }
 
-function explainBroadcastAddress(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
+function explainBroadcastAddress(
+  input: DiagnosisInput,
+  node: string,
+  address: string,
+): FailureCauseExplanation | undefined {
   const subnet = findAttachedSubnet(input, node, address)
   if (subnet?.family !== "ipv4" || subnet.length > 30 || ipFromNumber(getPrefixBounds(subnet).last, "ipv4") !== address)
     return undefined
@@ -32,7 +36,11 @@ function explainBroadcastAddress(input: DiagnosisInput, node: string, address: s
   }
 }
 
-function explainUnusableInterface(input: DiagnosisInput, node: string, address: string): CauseExplanation | undefined {
+function explainUnusableInterface(
+  input: DiagnosisInput,
+  node: string,
+  address: string,
+): FailureCauseExplanation | undefined {
   const names = input.announced.layer2?.interfaces ?? "all"
   const canAnswer = ({ canAnnounce, restriction }: ObservedInterface) =>
     canAnnounce && restriction !== (address.includes(":") ? "no-link-local" : "no-broadcast")
@@ -85,7 +93,7 @@ export const describeMissingInterface = (
   { installNamespace }: DiagnosisInput,
   node: string,
   names: readonly string[],
-): CauseExplanation => ({
+): FailureCauseExplanation => ({
   cause: "interface-missing",
   reason: `the elected node ${node} has no usable interface ${formatList(names)}`,
   evidence: ["The interface does not exist, or the speaker's configuration excludes it."],

@@ -1,15 +1,15 @@
 import { reachableCondition } from "../../decisions/service-conditions.ts"
-import { listRecentClients } from "../client.ts"
-import type { ServiceCheck } from "../diagnosis.ts"
+import { listRecentArpNdpClients } from "../client.ts"
+import type { ServiceDiagnosticCheck } from "../diagnosis.ts"
 import { getNeighborProtocol } from "../summary-line.ts"
 import type { DiagnosisInput } from "../input.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   buildMissingProbeResultCheck,
   buildPassedCheck,
   getProbeObservation,
-  buildUnknownCheck,
+  buildInconclusiveCheck,
   buildUntestableCheck,
 } from "../checks.ts"
 import { findInterfacesInSubnet, listNodeInterfaces, findSubnet, findAttachedSubnet } from "../subnets.ts"
@@ -22,8 +22,8 @@ import { explainUnreachableCondition, type NeighborResolutionAttempt, explainUna
 /** Checks for each address that clients on its segment can resolve it by ARP or NDP. */
 export function checkNeighborResolution(
   input: DiagnosisInput,
-  { leader, resolvers }: ProbePlan,
-): readonly ServiceCheck[] {
+  { leader, resolvers }: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   return listServiceAddresses(input).flatMap((address) => {
     const missing = resolvers
       .filter((node) => getProbeObservation(input, node, "answerers") === undefined)
@@ -46,7 +46,7 @@ function checkLayer2(
   node: string,
   address: string,
   all: readonly NeighborResolutionAttempt[],
-): readonly ServiceCheck[] {
+): readonly ServiceDiagnosticCheck[] {
   const subject = { address, node }
   const protocol = getNeighborProtocol(address)
   if (getProbeObservation(input, node, "interfaces") === undefined)
@@ -60,7 +60,10 @@ function checkLayer2(
   if (resolutions.length === 0) {
     const check =
       input.silentSpeakers.size > 0
-        ? buildUnknownCheck(subject, `${protocol} was not tested because no other speaker on the segment responded`)
+        ? buildInconclusiveCheck(
+            subject,
+            `${protocol} was not tested because no other speaker on the segment responded`,
+          )
         : buildUntestableCheck(
             subject,
             `${protocol} (no second node on the segment)`,
@@ -84,7 +87,7 @@ function checkLayer2(
       )
     const isNeeded = hasSubnet || input.announced.layer2?.interfaces !== "all" || !resolutions.some(isAnswered)
     if (isNeeded) return buildFailedCheck(subject, explainUnansweredRequests(input, node, address, lost))
-    return buildUnknownCheck(
+    return buildInconclusiveCheck(
       subject,
       `${node} does not answer ${protocol} on ${name}, which may be the segment of the clients (set spec.interfaces in the L2Advertisement)`,
     )
@@ -96,9 +99,9 @@ function checkLayer2(
  * Checks a layer 2 address that is outside the nodes' subnets. Such an address works only if other hosts on the segment use its
  * subnet. A recent ARP or NDP request from a client proves that.
  */
-function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceCheck[] {
+function checkForeignSubnet(input: DiagnosisInput, node: string, address: string): readonly ServiceDiagnosticCheck[] {
   const { layer2, bgp } = input.announced
-  if (bgp.length > 0 || listRecentClients(input).some((client) => client.address === address)) return []
+  if (bgp.length > 0 || listRecentArpNdpClients(input).some((client) => client.address === address)) return []
   const message = `pool ${input.pool?.name ?? ""} is outside all subnets of the nodes, and no client or router has sent an ${getNeighborProtocol(address)} request for the address recently`
   const isIntended = listNodeInterfaces(input, node).some(
     ({ name, addresses }) =>
@@ -109,7 +112,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
   return [
     isIntended
       ? buildUntestableCheck({ address }, "whether the pool's subnet exists on the nodes' segment", message)
-      : buildUnknownCheck({ address }, message),
+      : buildInconclusiveCheck({ address }, message),
   ]
 }
 
@@ -117,7 +120,7 @@ function checkForeignSubnet(input: DiagnosisInput, node: string, address: string
  * Checks that an address that only BGP announces is not in the nodes' subnet. Clients in that subnet would use ARP or NDP instead
  * of the BGP route, and get no answer.
  */
-function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttempt): readonly ServiceCheck[] {
+function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttempt): readonly ServiceDiagnosticCheck[] {
   const { address, node } = resolution
   const subnet = findAttachedSubnet(input, node, address)?.text
   if (subnet === undefined) return [buildMissingProbeResultCheck(input, node, "interfaces", { address })]
@@ -126,7 +129,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
   const [reply] = resolution.byBroadcast.replies
   if (reply !== undefined)
     return [
-      buildUnknownCheck(
+      buildInconclusiveCheck(
         { address },
         `${reply.node ?? reply.mac} answers ${protocol} for ${address}, which is announced by BGP only. The cause may be proxy ${protocol} or an address conflict`,
       ),
@@ -158,7 +161,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
 /**
  * Fails if the Service's `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run.
  */
-export function checkReachableCondition(input: DiagnosisInput): readonly ServiceCheck[] {
+export function checkReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node
   if (node === undefined || condition?.status !== reachableCondition.status || condition.reason === "NoSession")

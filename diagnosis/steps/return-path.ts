@@ -1,31 +1,34 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { type DiagnosedClient, selectClientToDiagnose } from "../client.ts"
-import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { IngressInterface, ReturnPathObservation, ReturnRouteForPrefix } from "../observations.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
   buildMissingProbeResultCheck,
   buildPassedCheck,
   getProbeObservation,
-  buildUnknownCheck,
+  buildInconclusiveCheck,
   buildUntestableCheck,
 } from "../checks.ts"
-import { findInterfacesInSubnet, isSameFamily, findSubnet } from "../subnets.ts"
+import { findInterfacesInSubnet, isSameIpFamily, findSubnet } from "../subnets.ts"
 import { listServiceAddresses, formatList, formatSysctlName } from "../text.ts"
 
 const outsidePath = "the path from outside clients"
 
 /** Checks that each announcing node accepts the client's packets and has a route back. The kernel reports this for IPv4 only. */
-export function checkReturnPath(input: DiagnosisInput, { announcers, leader }: ProbePlan): readonly ServiceCheck[] {
+export function checkReturnPath(
+  input: DiagnosisInput,
+  { announcers, leader }: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   const client = selectClientToDiagnose(input)
   if (
     input.client !== undefined &&
-    !listServiceAddresses(input).some((address) => isSameFamily(address, input.client ?? ""))
+    !listServiceAddresses(input).some((address) => isSameIpFamily(address, input.client ?? ""))
   )
-    return [buildUnknownCheck({}, `the Service has no address in the IP family of ${input.client}`)]
+    return [buildInconclusiveCheck({}, `the Service has no address in the IP family of ${input.client}`)]
   const checks = announcers.flatMap((node) => {
     if (isProbeInapplicable(input, node, "returnPath") || client?.address.includes(":")) return []
     const observation = getProbeObservation(input, node, "returnPath")
@@ -85,7 +88,7 @@ function checkClient(
   node: string,
   links: readonly IngressInterface[],
   { address, origin }: DiagnosedClient,
-): ServiceCheck {
+): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
     return buildUntestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
   const routes = links.flatMap((link) => {
@@ -123,7 +126,7 @@ function checkRoutedClients(
   node: string,
   links: readonly IngressInterface[],
   observation: ReturnPathObservation,
-): readonly ServiceCheck[] {
+): readonly ServiceDiagnosticCheck[] {
   const link = links.find(({ rpFilter }) => rpFilter === 1)
   const route = link?.sources.find(
     ({ prefix, gateway }) =>
@@ -134,7 +137,7 @@ function checkRoutedClients(
   const finding = explainReversePathFilter(node, link, route, route.prefix)
   if (observation.reversePathDropsNow === 0)
     return [
-      buildUnknownCheck(
+      buildInconclusiveCheck(
         { node },
         `${finding.reason} from ${route.prefix}. To test a specific client, pass its address with --from`,
       ),

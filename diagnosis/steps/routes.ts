@@ -1,8 +1,8 @@
 import { icmpErrorTexts } from "../../protocols/tcp/answer.ts"
-import type { DiagnosisFinding, ServiceCheck } from "../diagnosis.ts"
+import type { DiagnosisFinding, ServiceDiagnosticCheck } from "../diagnosis.ts"
 import type { DiagnosisInput } from "../input.ts"
 import type { RouterPortProbeResult } from "../observations.ts"
-import type { ProbePlan } from "../plan.ts"
+import type { DiagnosisProbePlan } from "../plan.ts"
 import {
   buildFailedCheck,
   isProbeInapplicable,
@@ -14,17 +14,20 @@ import {
 import { listServiceAddresses, describeUnreachableAddresses, deduplicate, isAddressAnnouncedBy } from "../text.ts"
 
 /** The probes of one address that went through one router. */
-export interface AddressProbesViaRouter {
+export interface RouterProbeResultsForAddress {
   readonly address: string
   readonly peer: string
   readonly probes: readonly (RouterPortProbeResult & { readonly from: string })[]
 }
 
-const listRouterProbers = ({ probeNames }: ProbePlan): readonly string[] =>
+const listRouterProbers = ({ probeNames }: DiagnosisProbePlan): readonly string[] =>
   [...probeNames].flatMap(([node, names]) => (names.includes("routers") ? node : []))
 
 /** Collects the results of the probes that were sent through BGP routers, grouped by Service address and router. */
-export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): readonly AddressProbesViaRouter[] {
+export function groupProbeResultsByRouter(
+  input: DiagnosisInput,
+  plan: DiagnosisProbePlan,
+): readonly RouterProbeResultsForAddress[] {
   const { sessions = [], announced } = input
   const isDown = (node: string, peer: string) =>
     sessions.some((session) => session.node === node && session.peer === peer && session.state !== "established")
@@ -51,14 +54,17 @@ export function collectRouterProbes(input: DiagnosisInput, plan: ProbePlan): rea
 }
 
 /** Checks that each router has a route to each address. An established session does not prove that. */
-export function checkRoutesOnRouters(input: DiagnosisInput, plan: ProbePlan): readonly ServiceCheck[] {
+export function checkRoutesOnRouters(
+  input: DiagnosisInput,
+  plan: DiagnosisProbePlan,
+): readonly ServiceDiagnosticCheck[] {
   const missing = listRouterProbers(plan)
     .filter(
       (node) =>
         getProbeObservation(input, node, "routers") === undefined && !isProbeInapplicable(input, node, "routers"),
     )
     .map((node) => buildMissingProbeResultCheck(input, node, "routers", {}))
-  const checks = collectRouterProbes(input, plan).map(({ address, peer, probes }) => {
+  const checks = groupProbeResultsByRouter(input, plan).map(({ address, peer, probes }) => {
     if (probes.some(({ outcome }) => outcome === "accepted" || outcome === "looped-back"))
       return buildPassedCheck({ address }, `${peer} forwards packets for ${address}`)
     const filtered: readonly string[] = [icmpErrorTexts.portClosed, icmpErrorTexts.prohibited]

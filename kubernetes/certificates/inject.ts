@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
-import { type ResourceCollection, crdCollection, defineCollection } from "../client/collections.ts"
+import { type ApiResourceCollection, crdCollection, defineApiCollection } from "../client/collections.ts"
 import { type ApiFailure, isNotFound } from "../client/failure.ts"
 import { isObject, type JsonObject, getObjectAt, asObjectArray } from "../client/json.ts"
 import { metallbFieldManagerQuery } from "./secret.ts"
 
 /** An object whose `caBundle` field must contain the CA certificate of Troupe's webhook server. */
 export interface CaBundleTarget {
-  readonly collection: ResourceCollection
+  readonly collection: ApiResourceCollection
   readonly name: string
   /** Returns the object with this CA bundle, or undefined if it has no webhook. */
   readonly withBundle: (object: JsonObject, caBundle: string) => JsonObject | undefined
@@ -19,7 +19,7 @@ export type CaBundleInjectionResult = "written" | "unchanged" | "missing" | "no-
 /** The objects that tell the API server which CA to trust for the webhooks. */
 export const caBundleTargets: readonly CaBundleTarget[] = [
   {
-    collection: defineCollection(
+    collection: defineApiCollection(
       "admissionregistration.k8s.io/v1",
       "validatingwebhookconfigurations",
       "ValidatingWebhookConfiguration",

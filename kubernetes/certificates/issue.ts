@@ -20,7 +20,7 @@ const validMs = 3650 * dayMs
 const backdateMs = 60 * 60 * 1000
 
 /** Issues a CA and a server certificate for `dnsName`, both valid for ten years. */
-export async function issueCertificates(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
+export async function issueWebhookCertificates(dnsName: string, nowMs: number): Promise<WebhookCertificates> {
   const keys = await generateKeys()
   const subject = [{ O: ["metallb"] }, { CN: ["cert"] }]
   const cert = await x509.X509CertificateGenerator.createSelfSigned({

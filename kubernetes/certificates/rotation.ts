@@ -1,5 +1,5 @@
 import type { ApiServerClient } from "../client/cluster.ts"
-import { secretCollection, selectByName } from "../client/collections.ts"
+import { secretCollection, narrowCollectionToName } from "../client/collections.ts"
 import { startInformer } from "../client/informer.ts"
 import type { ApiClientLogger } from "../client/log.ts"
 import { getResourceVersion } from "../client/metadata.ts"
@@ -9,7 +9,7 @@ import {
   type ReconcilerCounts,
   startReconciler,
 } from "../client/reconciler.ts"
-import { systemClock, type ClientClock } from "../client/time.ts"
+import { systemClock, type ApiClientClock } from "../client/time.ts"
 import type { CertificateWithKey } from "./certificates.ts"
 import { injectCaBundle, type CaBundleTarget, caBundleTargets } from "./inject.ts"
 import { ensureCertificates } from "./secret.ts"
@@ -24,7 +24,7 @@ export interface CertificateRotationOptions {
   /** Called with the first server certificate and with each replacement. */
   readonly serve: (pair: CertificateWithKey) => void
   readonly log: ApiClientLogger
-  readonly time?: ClientClock
+  readonly time?: ApiClientClock
 }
 
 export interface CertificateRotator {
@@ -39,7 +39,7 @@ const queueKey = "certificates"
  * Stores the webhook certificates in the Secret, renews them, and injects the CA. Reconciles at the start, every twelve
  * hours, and when the Secret or a CA bundle target changes.
  */
-export function rotateCertificates(options: CertificateRotationOptions): CertificateRotator {
+export function startCertificateRotation(options: CertificateRotationOptions): CertificateRotator {
   const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
   const secret = { cluster, namespace, name: secretName, dnsName, log }
   let served: CertificateWithKey | undefined
@@ -48,7 +48,7 @@ export function rotateCertificates(options: CertificateRotationOptions): Certifi
   const reconciler = startReconciler({ description: "webhook certificates", workers: 1, reconcile, log, time })
   const watched = [{ collection: secretCollection(namespace), name: secretName }, ...caBundleTargets]
   const informers = watched.map((object) => {
-    const collection = selectByName(object.collection, object.name)
+    const collection = narrowCollectionToName(object.collection, object.name)
     // Cache only the resourceVersion, because the object may be secret or large.
     const informer = startInformer({ cluster, collection, keep: getResourceVersion, log, time })
     informer.listen({ changed: () => reconciler.add(queueKey) })

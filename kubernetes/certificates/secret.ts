@@ -6,7 +6,7 @@ import { isObject, type JsonObject, getObjectAt, asString } from "../client/json
 import type { ApiClientLogger } from "../client/log.ts"
 import { type WebhookCertificates, type CertificateFileName, certificateFileNames } from "./certificates.ts"
 import { issueCertificatesInSubprocess, issueServerCertificateInSubprocess } from "./subprocess.ts"
-import { describeCertificateRenewalReason, checkCertificates, type CertificatePems } from "./verdict.ts"
+import { describeCertificateRenewalReason, decideCertificateRenewal, type CertificatePemFiles } from "./verdict.ts"
 
 export interface CertificateSecretOptions {
   readonly cluster: ApiServerClient
@@ -37,7 +37,7 @@ export async function ensureCertificates(
   if (!fetched.ok && !isNotFound(fetched.error)) return fetched
   const secret = fetched.ok ? getObjectAt(fetched.value) : undefined
   const pems = decodePems(secret)
-  const verdict = checkCertificates(pems, dnsName, nowMs)
+  const verdict = decideCertificateRenewal(pems, dnsName, nowMs)
   const present = toCertificates(pems)
   if (verdict.decision === "keep") return ok({ certificates: present, hasWritten: false })
 
@@ -57,14 +57,14 @@ export async function ensureCertificates(
   return written.ok ? ok({ certificates, hasWritten: true }) : err(written.error)
 }
 
-function decodePems(secret: JsonObject | undefined): CertificatePems {
+function decodePems(secret: JsonObject | undefined): CertificatePemFiles {
   const data = getObjectAt(secret, "data")
   return Object.fromEntries(
     certificateFileNames.map((file) => [file, Buffer.from(asString(data[file]), "base64").toString()]),
   )
 }
 
-function toCertificates(pems: CertificatePems): WebhookCertificates {
+function toCertificates(pems: CertificatePemFiles): WebhookCertificates {
   const toKeyPair = (cert: CertificateFileName, key: CertificateFileName) => ({
     cert: pems[cert] ?? "",
     key: new SecretText(pems[key] ?? ""),

@@ -11,7 +11,7 @@ export interface PemCertificateWithKey {
   readonly key: string
 }
 
-export type CertificateRequest =
+export type CertificateIssueRequest =
   | { readonly kind: "ca-and-server"; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "server"; readonly ca: PemCertificateWithKey; readonly dnsName: string; readonly nowMs: number }
   | { readonly kind: "self-signed"; readonly nowMs: number }
@@ -48,7 +48,7 @@ export async function issueServerCertificateInSubprocess(
  * Issues a self-signed certificate in a child process.
  * @throws {Error} if that process fails.
  */
-export async function issueSelfSignedInSubprocess(nowMs: number): Promise<CertificateWithKey> {
+export async function issueSelfSignedCertInSubprocess(nowMs: number): Promise<CertificateWithKey> {
   return toKeyPair((await runIssuer({ kind: "self-signed", nowMs })).server)
 }
 
@@ -65,7 +65,7 @@ const program = fileURLToPath(new URL(`./issue-process${path.extname(import.meta
  * Issues certificates in a child process. The X.509 library is rarely needed, and loading it into this process would block for
  * 0.25 s and use 45 MB permanently.
  */
-async function runIssuer(request: CertificateRequest): Promise<IssuedCertificates> {
+async function runIssuer(request: CertificateIssueRequest): Promise<IssuedCertificates> {
   const child = spawn(process.execPath, [program], { stdio: ["pipe", "pipe", "ignore"], timeout: timeoutMs })
   const ended = new Promise<number | null>((resolve, reject) => {
     child.once("error", reject)

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
 import { dayMs, type CertificateFileName } from "./certificates.ts"
 
 /** PEM files by name. An empty file counts as missing. */
-export type CertificatePems = Readonly<Partial<Record<CertificateFileName, string>>>
+export type CertificatePemFiles = Readonly<Partial<Record<CertificateFileName, string>>>
 
 /** The decision about which webhook certificates must be renewed. */
 export interface CertificateRenewalDecision {
@@ -36,7 +36,11 @@ const renewBeforeMs = 90 * dayMs
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
 /** Decides whether the certificates are valid for `dnsName`. Never throws. */
-export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs: number): CertificateRenewalDecision {
+export function decideCertificateRenewal(
+  pems: CertificatePemFiles,
+  dnsName: string,
+  nowMs: number,
+): CertificateRenewalDecision {
   const ca = readKeyPair(pems, "ca.crt", "ca.key", nowMs)
   const caReasons = [...ca.reasons]
   // An issuer must have the CA flag (RFC 5280 §4.2.1.9).
@@ -58,7 +62,12 @@ export function checkCertificates(pems: CertificatePems, dnsName: string, nowMs:
   return { decision: "renew-all", reasons: [{ kind: "unusable-ca-key" }, ...reasons] }
 }
 
-function readKeyPair(pems: CertificatePems, certFile: CertificateFile, keyFile: "ca.key" | "tls.key", nowMs: number) {
+function readKeyPair(
+  pems: CertificatePemFiles,
+  certFile: CertificateFile,
+  keyFile: "ca.key" | "tls.key",
+  nowMs: number,
+) {
   const reasons: CertificateRenewalReason[] = []
   const parse = <T>(file: CertificateFileName, parser: (pem: string) => T): T | undefined => {
     const pem = pems[file] ?? ""

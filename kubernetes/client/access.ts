@@ -3,7 +3,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from "./json.ts"
-import { systemClock, type ClientClock } from "./time.ts"
+import { systemClock, type ApiClientClock } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
 export type TokenAuthorizationResult =
@@ -17,7 +17,7 @@ export type TokenAuthorizationResult =
 /** Specifies who is authorized: either every user whom RBAC allows to `get` a URL path such as `/metrics`, or one named user. */
 export type TokenAuthorizerOptions = {
   readonly cluster: ApiServerClient
-  readonly time?: ClientClock
+  readonly time?: ApiClientClock
 } & (
   | { readonly nonResourceURL: string }
   /** Authorizes only this user, and only with a token that was issued for this audience. */

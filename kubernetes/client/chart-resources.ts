@@ -4,7 +4,7 @@ import { compileConfiguration } from "../../config/compile.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import { type ResourceCollection, secretCollection, selectByName } from "./collections.ts"
+import { type ApiResourceCollection, secretCollection, narrowCollectionToName } from "./collections.ts"
 import { configurationCollections } from "./facts/configuration.ts"
 import { toResourceFacts } from "./facts/resource.ts"
 import type { ApiFailure } from "./failure.ts"
@@ -13,7 +13,7 @@ import { type JsonObject, getObjectAt, parseJson, asString, getListItems } from 
 import type { ApiClientLogger } from "./log.ts"
 import { getUid, getResourceVersion, getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import { type ClientClock, formatTimestamp } from "./time.ts"
+import { type ApiClientClock, formatTimestamp } from "./time.ts"
 
 export interface HelmResourceReconcilerOptions {
   readonly cluster: ApiServerClient
@@ -23,11 +23,11 @@ export interface HelmResourceReconcilerOptions {
   /** Returns true while this controller is the leader. Only the leader writes resources. */
   readonly isLeader: () => boolean
   readonly log: ApiClientLogger
-  readonly time: ClientClock
+  readonly time: ApiClientClock
 }
 
 interface Resource {
-  readonly collection: ResourceCollection<ConfigurationKind>
+  readonly collection: ApiResourceCollection<ConfigurationKind>
   readonly name: string
   readonly object: JsonObject
 }
@@ -73,7 +73,7 @@ export class HelmResourceReconciler {
       log,
       time,
     })
-    const collection = selectByName(secretCollection(namespace), secretName)
+    const collection = narrowCollectionToName(secretCollection(namespace), secretName)
     this.#secret = startInformer({ cluster, collection, keep: (secret) => secret, log, time })
     this.#secret.listen({ changed: () => this.#reconciler.enqueue(secretName) })
   }

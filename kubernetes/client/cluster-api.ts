@@ -4,7 +4,7 @@ import type { ApiServerClient } from "./cluster.ts"
 import { createServiceReportWriter, parseServiceReport } from "./service-reports.ts"
 import {
   serviceReportCollection,
-  type ResourceCollection,
+  type ApiResourceCollection,
   endpointSliceCollection,
   namespaceCollection,
   nodeCollection,
@@ -14,7 +14,7 @@ import {
   silentNodeReportCollection,
 } from "./collections.ts"
 import { createConfigurationStateWriter } from "./configuration-state.ts"
-import { getCacheKey } from "./object-cache.ts"
+import { getObjectCacheKey } from "./object-cache.ts"
 import { type EventRecorderCounts, createEventRecorder } from "./events.ts"
 import { toNamespaceFacts, toNodeFacts, toSpeakerPodFacts } from "./facts/cluster.ts"
 import {
@@ -32,7 +32,7 @@ import { type Informer, type InformerOptions, startInformer } from "./informer.t
 import { type JsonObject, getObjectAt, asString } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { createOwnPodReferenceLookup } from "./own-pod.ts"
-import { type ServiceForPodReadiness, createPodReadinessWriter } from "./pod-readiness.ts"
+import { type ServicePodSelectionFacts, createPodReadinessWriter } from "./pod-readiness.ts"
 import { createPoolStatusWriter } from "./pool-status.ts"
 import type { ReconcilerCounts } from "./reconciler.ts"
 import { createServiceConditionWriter } from "./service-conditions.ts"
@@ -40,15 +40,15 @@ import { createAnnouncementStatusWriter } from "./service-statuses.ts"
 import { createBgpSessionStateWriter } from "./session-states.ts"
 import { parseSilentNodeReport, createSilentNodeReportWriter } from "./silent-node-reports.ts"
 import { createLoadBalancerStatusWriter } from "./status-write.ts"
-import { systemClock, type ClientClock } from "./time.ts"
+import { systemClock, type ApiClientClock } from "./time.ts"
 import {
-  createEndpointsWatchTopic,
-  createPerObjectWatchTopic,
-  type WatchTopic,
-  createSnapshotWatchTopic,
+  createEndpointsChangeFeed,
+  createPerObjectChangeFeed,
+  type ClusterChangeFeed,
+  createSnapshotChangeFeed,
 } from "./topics.ts"
-import { subscribeToWatchTopics } from "./watch.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import { subscribeToChangeFeeds } from "./watch.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 export interface ClusterApiOptions {
   /** The namespace in which Troupe is installed. */
@@ -63,7 +63,7 @@ export interface ClusterApiOptions {
    */
   readonly isSpeaker?: boolean
   readonly log: ApiClientLogger
-  readonly time?: ClientClock
+  readonly time?: ApiClientClock
 }
 
 export interface KubernetesClusterApi extends ClusterApi {
@@ -91,7 +91,7 @@ type WrittenResource =
   | "pods/status"
   | "services/status"
 
-interface CachedService extends ServiceForPodReadiness {
+interface CachedService extends ServicePodSelectionFacts {
   /** The complete Service, which a status update needs. If it is undefined, the Service is fetched before the update. */
   readonly object: JsonObject | undefined
 }
@@ -110,9 +110,9 @@ export function createClusterApi(
   const getCachedServices = () => started.service?.values ?? new Map<string, CachedService>()
   const writer = createLoadBalancerStatusWriter(cluster, time, getCachedService)
   const started: { service?: Informer<CachedService> } = {}
-  const topics = new Map<string, WatchTopic>()
+  const topics = new Map<string, ClusterChangeFeed>()
   const getOwnPod = createOwnPodReferenceLookup(cluster, namespace, podName, log)
-  const context: ResourceWriterContext = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
+  const context: ResourceWriterDependencies = { cluster, namespace, getOwnPod, startInformer: addInformer, log, time }
   const poolStatuses = createPoolStatusWriter(cluster, namespace, log, time)
   const states = createConfigurationStateWriter(context)
   const statuses = {
@@ -127,7 +127,7 @@ export function createClusterApi(
   const reports = [findings, silentNodes]
   const writers = [poolStatuses, states, statuses.layer2, statuses.bgp, sessions, ...reports, conditions, readiness]
 
-  function addInformer<T>(collection: ResourceCollection, keep: InformerOptions<T>["keep"]): Informer<T> {
+  function addInformer<T>(collection: ApiResourceCollection, keep: InformerOptions<T>["keep"]): Informer<T> {
     const added = startInformer({ cluster, collection, keep, log, time })
     informers.push(added)
     return added
@@ -148,15 +148,15 @@ export function createClusterApi(
     })
     started.service = serviceInformer
     serviceInformer.listen({ changed: (key, service) => writer.observe(key, service?.object) })
-    return createPerObjectWatchTopic(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
+    return createPerObjectChangeFeed(serviceInformer, (key, service) => (on) => on.service?.(key, service?.facts))
   }
 
   const startEndpointsTopic = () =>
-    createEndpointsWatchTopic(
+    createEndpointsChangeFeed(
       addInformer(endpointSliceCollection, (object) => {
         const facts = toEndpointSliceFacts(object)
         if (facts === undefined)
-          log.error(`EndpointSlice ${getCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
+          log.error(`EndpointSlice ${getObjectCacheKey(object)} has no label kubernetes.io/service-name and is ignored`)
         return facts
       }),
       isSpeaker ? started.service : undefined,
@@ -189,7 +189,7 @@ export function createClusterApi(
     const resources = getResourceInformers()
     const secrets = hasSecrets ? getSecretInformer() : undefined
     const others = [getNodeInformer(), getNamespaceInformer(), ...(secrets ? [secrets] : [])]
-    return createSnapshotWatchTopic(
+    return createSnapshotChangeFeed(
       [...Object.values(resources), ...others],
       () => {
         const facts = toConfigurationFacts(resources, getNodeInformer(), getNamespaceInformer(), secrets)
@@ -201,12 +201,12 @@ export function createClusterApi(
 
   /** Watches a collection, and calls `deliver` with all of its objects after each change. */
   const startListTopic = <T>(
-    collection: ResourceCollection,
+    collection: ApiResourceCollection,
     keep: InformerOptions<T>["keep"],
     deliver: (on: ClusterWatchHandlers, all: readonly T[]) => void,
   ) => {
     const objects = addInformer(collection, keep)
-    return createSnapshotWatchTopic(
+    return createSnapshotChangeFeed(
       [objects],
       () => {
         const all = [...objects.values.values()]
@@ -228,13 +228,13 @@ export function createClusterApi(
     return response.ok ? asString(getObjectAt(response.value, "spec")["renewTime"]) : undefined
   }
 
-  function getTopic(name: string, start: () => WatchTopic): WatchTopic {
+  function getTopic(name: string, start: () => ClusterChangeFeed): ClusterChangeFeed {
     const found = topics.get(name) ?? start()
     topics.set(name, found)
     return found
   }
 
-  function selectTopics(selection: WatchedResourceSelection): readonly WatchTopic[] {
+  function selectTopics(selection: WatchedResourceSelection): readonly ClusterChangeFeed[] {
     const { services, endpoints, nodes, configuration, passwordSecrets = false } = selection
     const { serviceReports, silentNodes, speakerPods } = selection
     const configured = passwordSecrets ? "configuration with secrets" : "configuration"
@@ -244,7 +244,7 @@ export function createClusterApi(
       ...(nodes
         ? [
             getTopic("nodes", () =>
-              createPerObjectWatchTopic(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)),
+              createPerObjectChangeFeed(getNodeInformer(), (name, node) => (on) => on.node?.(name, node)),
             ),
           ]
         : []),
@@ -258,7 +258,7 @@ export function createClusterApi(
   }
 
   return {
-    watch: (selection, on) => subscribeToWatchTopics(selectTopics(selection), on, cluster.server, log),
+    watch: (selection, on) => subscribeToChangeFeeds(selectTopics(selection), on, cluster.server, log),
     writeServiceStatus: (write) => writer.write(write),
     recordEvent: (event) => events.record(event),
     recordNodeEvent: (event) => events.recordOnNode(event),

@@ -8,8 +8,8 @@ import type { HttpResponse, HttpRequest } from "./exchange.ts"
 import { createConnectionPool } from "./http.ts"
 import { parseJson } from "./json.ts"
 import type { ClusterLogin, PortForwardTarget } from "./login.ts"
-import type { ClientClock } from "./time.ts"
-import { httpMethodsByVerb, type ApiVerb } from "./verbs.ts"
+import type { ApiClientClock } from "./time.ts"
+import { httpMethodsByKubernetesVerb, type ApiVerb } from "./verbs.ts"
 
 /** An authenticated client for one API server. */
 export interface ApiServerClient {
@@ -51,7 +51,7 @@ export interface ApiRequest {
 const maxBodyBytes = 256 * 1024 * 1024
 
 /** Creates a client, which connects on its first request. */
-export function createApiServerClient(login: ClusterLogin, time: ClientClock): ApiServerClient {
+export function createApiServerClient(login: ClusterLogin, time: ApiClientClock): ApiServerClient {
   const { server, context, namespace } = login
   const connections = createConnectionPool(time)
   const counters = createApiRequestCounters()
@@ -128,7 +128,7 @@ function toHttpRequest(server: string, request: ApiRequest, signal: AbortSignal)
   const type = { "Content-Type": request.contentType ?? "application/json" }
   return {
     url: `${server}${request.path}${query.size > 0 ? `?${query.toString()}` : ""}`,
-    method: httpMethodsByVerb[request.verb],
+    method: httpMethodsByKubernetesVerb[request.verb],
     headers: request.body === undefined ? headers : { ...headers, ...type },
     body: request.body === undefined ? undefined : stringifyLosslessJson(request.body),
     signal,

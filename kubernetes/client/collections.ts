@@ -1,7 +1,7 @@
 import { apiGroup } from "../../common/api-group.ts"
 
 /** An API collection that can be listed and watched, with optional selectors. */
-export interface ResourceCollection<Kind extends string = string> {
+export interface ApiResourceCollection<Kind extends string = string> {
   readonly path: string
   /** The plural resource name, such as `services`. */
   readonly resource: string
@@ -14,46 +14,46 @@ export interface ResourceCollection<Kind extends string = string> {
 }
 
 /** Returns the collection of a resource. Omit `namespace` for all namespaces, or for a cluster-scoped resource. */
-export function defineCollection<Kind extends string>(
+export function defineApiCollection<Kind extends string>(
   apiVersion: string,
   resource: string,
   kind: Kind,
   namespace?: string,
-): ResourceCollection<Kind> {
+): ApiResourceCollection<Kind> {
   const root = apiVersion.includes("/") ? "apis" : "api"
   const scope = namespace === undefined ? "" : `/namespaces/${namespace}`
   return { path: `/${root}/${apiVersion}${scope}/${resource}`, resource, kind, apiVersion }
 }
 
 /** Narrows a collection to the object with this name. */
-export const selectByName = (collection: ResourceCollection, name: string): ResourceCollection => ({
+export const narrowCollectionToName = (collection: ApiResourceCollection, name: string): ApiResourceCollection => ({
   ...collection,
   fieldSelector: `metadata.name=${name}`,
 })
 
-export const serviceCollection = defineCollection("v1", "services", "Service")
-export const nodeCollection = defineCollection("v1", "nodes", "Node")
-export const namespaceCollection = defineCollection("v1", "namespaces", "Namespace")
+export const serviceCollection = defineApiCollection("v1", "services", "Service")
+export const nodeCollection = defineApiCollection("v1", "nodes", "Node")
+export const namespaceCollection = defineApiCollection("v1", "namespaces", "Namespace")
 /** Returns the Pods of a namespace that match a label selector. */
-export const podCollection = (namespace: string, labelSelector: string): ResourceCollection => ({
-  ...defineCollection("v1", "pods", "Pod", namespace),
+export const podCollection = (namespace: string, labelSelector: string): ApiResourceCollection => ({
+  ...defineApiCollection("v1", "pods", "Pod", namespace),
   labelSelector,
 })
 
-export const secretCollection = (namespace: string): ResourceCollection =>
-  defineCollection("v1", "secrets", "Secret", namespace)
-export const configMapCollection = (namespace: string): ResourceCollection =>
-  defineCollection("v1", "configmaps", "ConfigMap", namespace)
+export const secretCollection = (namespace: string): ApiResourceCollection =>
+  defineApiCollection("v1", "secrets", "Secret", namespace)
+export const configMapCollection = (namespace: string): ApiResourceCollection =>
+  defineApiCollection("v1", "configmaps", "ConfigMap", namespace)
 
-export const daemonSetCollection = defineCollection("apps/v1", "daemonsets", "DaemonSet")
-export const deploymentCollection = defineCollection("apps/v1", "deployments", "Deployment")
-export const crdCollection = defineCollection(
+export const daemonSetCollection = defineApiCollection("apps/v1", "daemonsets", "DaemonSet")
+export const deploymentCollection = defineApiCollection("apps/v1", "deployments", "Deployment")
+export const crdCollection = defineApiCollection(
   "apiextensions.k8s.io/v1",
   "customresourcedefinitions",
   "CustomResourceDefinition",
 )
 
-export const endpointSliceCollection = defineCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice")
+export const endpointSliceCollection = defineApiCollection("discovery.k8s.io/v1", "endpointslices", "EndpointSlice")
 
 /** Returns the collection of a `metallb.io` kind in a namespace. */
 export const metallbCollection = <Kind extends string>(
@@ -61,22 +61,22 @@ export const metallbCollection = <Kind extends string>(
   resource: string,
   kind: Kind,
   version = "v1beta1",
-): ResourceCollection<Kind> => defineCollection(`metallb.io/${version}`, resource, kind, namespace)
+): ApiResourceCollection<Kind> => defineApiCollection(`metallb.io/${version}`, resource, kind, namespace)
 
 /** The API version of Troupe's own kinds. Their CRDs may not be installed. */
 const troupeVersion = `${apiGroup}/v1beta1`
 
-export const bgpSessionStateCollection = (namespace: string): ResourceCollection =>
-  defineCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
+export const bgpSessionStateCollection = (namespace: string): ApiResourceCollection =>
+  defineApiCollection(troupeVersion, "bgpsessionstates", "BGPSessionState", namespace)
 
-export const serviceReportCollection = (namespace: string): ResourceCollection =>
-  defineCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
+export const serviceReportCollection = (namespace: string): ApiResourceCollection =>
+  defineApiCollection(troupeVersion, "servicereports", "ServiceReport", namespace)
 
-export const silentNodeReportCollection = (namespace: string): ResourceCollection =>
-  defineCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
+export const silentNodeReportCollection = (namespace: string): ApiResourceCollection =>
+  defineApiCollection(troupeVersion, "silentnodereports", "SilentNodeReport", namespace)
 
-const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): ResourceCollection => ({
-  ...defineCollection("frrk8s.metallb.io/v1beta1", resource, kind, namespace),
+const defineFrrK8sCollection = (resource: string, kind: string, namespace?: string): ApiResourceCollection => ({
+  ...defineApiCollection("frrk8s.metallb.io/v1beta1", resource, kind, namespace),
   installedBy: "frr-k8s",
 })
 

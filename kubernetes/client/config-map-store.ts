@@ -2,7 +2,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { err, ok } from "../../common/result.ts"
 import type { ConfigMapStore, StoredConfigMap } from "../../config/config-map-store.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import { type ResourceCollection, configMapCollection, selectByName } from "./collections.ts"
+import { type ApiResourceCollection, configMapCollection, narrowCollectionToName } from "./collections.ts"
 import { startInformer } from "./informer.ts"
 import { type JsonObject, getObjectAt, asStringMap, getListItems } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
@@ -13,7 +13,7 @@ const timeoutMs = 4_000
 const [labelName, labelValue] = ["app.kubernetes.io/managed-by", "troupe-controller"]
 
 /** Selects the ConfigMaps that Troupe's controller has created, by their `app.kubernetes.io/managed-by` label. */
-export const controllerConfigMaps = (namespace: string): ResourceCollection => ({
+export const controllerConfigMapCollection = (namespace: string): ApiResourceCollection => ({
   ...configMapCollection(namespace),
   labelSelector: `${labelName}=${labelValue}`,
 })
@@ -33,7 +33,7 @@ export function openConfigMapStore(
   name: string,
   log: ApiClientLogger,
 ): ConfigMapStore {
-  const collection = selectByName(configMapCollection(namespace), name)
+  const collection = narrowCollectionToName(configMapCollection(namespace), name)
   const { path, resource, apiVersion, kind, fieldSelector } = collection
 
   async function write(request: Pick<ApiRequest, "query" | "contentType" | "body">) {

@@ -1,6 +1,6 @@
 import type { ConfigurationCondition, ConfigurationStateReport } from "../../config/cluster-api.ts"
 import { ok } from "../../common/result.ts"
-import { metallbCollection, selectByName } from "./collections.ts"
+import { metallbCollection, narrowCollectionToName } from "./collections.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
@@ -11,7 +11,7 @@ import {
   pickReconciledFields,
   reconcileOwnedObject,
   type ApiRequestSender,
-  type ResourceWriterContext,
+  type ResourceWriterDependencies,
 } from "./writer.ts"
 
 /**
@@ -34,7 +34,7 @@ interface DesiredState {
 }
 
 /** Reconciles this daemon's ConfigurationState: existence, owner, conditions and overall result. */
-export function createConfigurationStateWriter(context: ResourceWriterContext) {
+export function createConfigurationStateWriter(context: ResourceWriterDependencies) {
   const { namespace, startInformer, log, time } = context
   const collection = metallbCollection(namespace, "configurationstates", "ConfigurationState")
   const { path, resource, apiVersion, kind } = collection
@@ -108,7 +108,9 @@ export function createConfigurationStateWriter(context: ResourceWriterContext) {
     reconciler.enqueue(name)
     if (watchedNames.has(name)) return
     watchedNames.add(name)
-    startInformer(selectByName(collection, name), pickReconciledFields).listen({ changed: () => reconciler.add(name) })
+    startInformer(narrowCollectionToName(collection, name), pickReconciledFields).listen({
+      changed: () => reconciler.add(name),
+    })
   }
 
   return {

@@ -6,14 +6,14 @@ import type { ApiServerClient } from "./cluster.ts"
 import { getObjectAt, asString } from "./json.ts"
 
 /** The audience of the tokens that authorize packet capture and network probes. Only speakers accept this audience. */
-export const debugTokenAudience = `${apiGroup}/debug`
+export const speakerDebugTokenAudience = `${apiGroup}/debug`
 
 /** Requests a token for the namespace's `default` ServiceAccount. It is valid for ten minutes, the minimum of Kubernetes. */
-export async function requestDebugToken(
+export async function requestSpeakerDebugToken(
   cluster: Pick<ApiServerClient, "request">,
   namespace: string,
 ): Promise<Result<string, string>> {
-  const spec = { audiences: [debugTokenAudience], expirationSeconds: 600 }
+  const spec = { audiences: [speakerDebugTokenAudience], expirationSeconds: 600 }
   const response = await cluster.request({
     verb: "create",
     path: `/api/v1/namespaces/${namespace}/serviceaccounts/default/token`,

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises"
 import tls, { type TLSSocket } from "node:tls"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClientTlsOptions } from "./exchange.ts"
-import { sleep, type ClientClock } from "./time.ts"
+import { sleep, type ApiClientClock } from "./time.ts"
 
 const timeoutMs = 30_000
 /**
@@ -24,7 +24,7 @@ const handshakeRetriesMs = [1_000, 2_000, 4_000, 8_000]
 export async function dialTls(
   server: URL,
   options: ClientTlsOptions,
-  time: ClientClock,
+  time: ApiClientClock,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   signal.throwIfAborted()
@@ -77,7 +77,7 @@ export async function dialTls(
  * Calls `run` after each of the delays, and returns a function that cancels the remaining calls. Pending I/O is handled before
  * each call. If the process was paused, it thus notices a connection that has succeeded meanwhile, and does not open another.
  */
-function repeat(pausesMs: readonly number[], run: () => void, time: ClientClock): () => void {
+function repeat(pausesMs: readonly number[], run: () => void, time: ApiClientClock): () => void {
   const cancelled = new AbortController()
   void (async () => {
     for (const pauseMs of pausesMs) {

@@ -1,5 +1,5 @@
 import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../config/cluster-api.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /** Aggregates bursts of Service Events, as after a node failure, into one Event of the Node. */
 export interface EventAggregator {
@@ -18,7 +18,7 @@ export interface TokenBucket {
 }
 
 /** Refills a bucket with one token per `refillMs` up to `burst`, and takes one. Returns false if it is empty. */
-export function takeToken(bucket: TokenBucket, nowMs: number, burst: number, refillMs: number): boolean {
+export function tryTakeRateLimitToken(bucket: TokenBucket, nowMs: number, burst: number, refillMs: number): boolean {
   const gained = Math.floor((nowMs - bucket.refilledMs) / refillMs)
   bucket.tokens = Math.min(burst, bucket.tokens + gained)
   bucket.refilledMs += gained * refillMs
@@ -43,7 +43,7 @@ const maxGroups = 64
 
 /** Creates an aggregator that groups Events by component, node, type and reason. */
 export function createEventAggregator(
-  time: ClientClock,
+  time: ApiClientClock,
   record: (event: KubernetesNodeEvent) => void,
 ): EventAggregator {
   const groups = new Map<string, EventGroup>()
@@ -83,7 +83,7 @@ export function createEventAggregator(
     shouldRecordSeparately(event) {
       if (event.summaryNode === undefined) return true
       const group = getGroup(event)
-      if (takeToken(group, time.monotonicMs(), burst, refillMs)) return true
+      if (tryTakeRateLimitToken(group, time.monotonicMs(), burst, refillMs)) return true
       group.count++
       group.first ??= event
       group.cancel ??= time.after(summaryDelayMs, () => summarize(group))

@@ -5,8 +5,8 @@ import { escapeControlCharacters } from "../../common/plain-text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import type { JsonObject } from "./json.ts"
-import { createEventAggregator, takeToken, type TokenBucket } from "./event-aggregator.ts"
-import { computeBackoffMs, sleep, type ClientClock, formatTimestamp } from "./time.ts"
+import { createEventAggregator, tryTakeRateLimitToken, type TokenBucket } from "./event-aggregator.ts"
+import { computeBackoffMs, sleep, type ApiClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Records Kubernetes Events asynchronously, like client-go. Repeating an Event increases its `count`. Each object is limited to a
@@ -75,7 +75,7 @@ const nodeEventNamespace = "default"
 const attempts = 6
 
 /** Creates a recorder with an empty queue. */
-export function createEventRecorder(cluster: ApiServerClient, time: ClientClock): EventRecorder {
+export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClock): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()
   // Events are sent through several parallel queues ("lanes"), each of which sends one Event at a time. All Events of one object
@@ -130,7 +130,7 @@ export function createEventRecorder(cluster: ApiServerClient, time: ClientClock)
     const nowMs = time.monotonicMs()
     const bucket = buckets.get(object) ?? { tokens: burst, refilledMs: nowMs }
     setLruEntry(buckets, object, bucket, rememberedEvents)
-    return takeToken(bucket, nowMs, burst, refillMs)
+    return tryTakeRateLimitToken(bucket, nowMs, burst, refillMs)
   }
 
   function selectLane(key: string): Lane {

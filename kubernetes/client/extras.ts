@@ -1,17 +1,17 @@
-import { configMapCollection, selectByName } from "./collections.ts"
+import { configMapCollection, narrowCollectionToName } from "./collections.ts"
 import { getObjectAt, asString } from "./json.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 /**
  * Watches MetalLB's ConfigMap `bgpextras`, which holds raw FRR configuration, and passes its text to `onText`. Without
  * `onText`, logs that the ConfigMap has no effect.
  */
 export function watchBgpExtrasConfigMap(
-  context: ResourceWriterContext,
+  context: ResourceWriterDependencies,
   onText: ((text: string) => void) | undefined,
 ): void {
   const { namespace, log } = context
-  const collection = selectByName(configMapCollection(namespace), "bgpextras")
+  const collection = narrowCollectionToName(configMapCollection(namespace), "bgpextras")
   const informer = context.startInformer(collection, (object) => asString(getObjectAt(object, "data")["extras"]))
   informer.listen({
     listed: () => onText?.([...informer.values.values()].join("")),

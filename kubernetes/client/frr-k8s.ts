@@ -5,18 +5,18 @@ import {
   type FrrSessionStatus,
   parseFrrSessionState,
 } from "../../config/frr-host.ts"
-import { formatNeighbourId } from "../../protocols/frr/configuration.ts"
+import { formatFrrNeighborId } from "../../protocols/frr/configuration.ts"
 import { toFrrConfigurationSpec, type FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
-import { frrK8sCollections, selectByName } from "./collections.ts"
+import { frrK8sCollections, narrowCollectionToName } from "./collections.ts"
 import type { Informer } from "./informer.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { findConflictingFrrConfigurations } from "./frr-k8s-conflicts.ts"
 import { isObject, type JsonObject, getObjectAt, asString, getListItems } from "./json.ts"
 import { getUid, getResourceVersion } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, type Reconciler, startReconciler } from "./reconciler.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 /**
  * How long to wait for more changes before writing the FRRConfiguration. The wait is longer right after a write, because more
@@ -36,7 +36,7 @@ const crdRetryMs = 90_000
  */
 export function createFrrK8sBackend(
   nodeName: string,
-  context: Omit<ResourceWriterContext, "getOwnPod">,
+  context: Omit<ResourceWriterDependencies, "getOwnPod">,
 ): FrrBackendApi & { readonly reconciler: Reconciler } {
   const { cluster, namespace, startInformer, log, time } = context
   const name = `metallb-${nodeName}`
@@ -110,11 +110,14 @@ export function createFrrK8sBackend(
 
   function startWatches(): void {
     if (watching !== undefined) return
-    const own = startInformer(selectByName(frrK8sCollections.configurations(namespace), name), getResourceVersion)
+    const own = startInformer(
+      narrowCollectionToName(frrK8sCollections.configurations(namespace), name),
+      getResourceVersion,
+    )
     own.listen({ changed: () => reconciler.add(name) })
     const labelSelector = `frrk8s.metallb.io/node=${nodeName}`
     const sessions = startInformer({ ...frrK8sCollections.sessionStates(namespace), labelSelector }, parseSessionState)
-    const nodes = startInformer(selectByName(frrK8sCollections.nodeStates, nodeName), parseNodeState)
+    const nodes = startInformer(narrowCollectionToName(frrK8sCollections.nodeStates, nodeName), parseNodeState)
     watching = { sessions, nodes }
     sessions.listen({ changed: publish, listed: publish })
     nodes.listen({ changed: publish, listed: publish })
@@ -219,7 +222,7 @@ function parseSessionState(object: JsonObject): SessionState | undefined {
   if (name === "") return undefined
   const neighbor = /^([0-9a-f]{4}-){7}[0-9a-f]{4}$/.test(name) ? (parseIp(name.replaceAll("-", ":")) ?? name) : name
   return {
-    id: formatNeighbourId(neighbor, asString(vrf) || undefined),
+    id: formatFrrNeighborId(neighbor, asString(vrf) || undefined),
     session: parseFrrSessionState(asString(bgpStatus), asString(bfdStatus)),
   }
 }

@@ -1,4 +1,4 @@
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 const delayMs = 300
 const maxAttempts = 10
@@ -9,7 +9,7 @@ const maxAttempts = 10
  */
 export async function sendHedgedRequest<T>(
   send: (signal: AbortSignal) => Promise<T>,
-  time: ClientClock,
+  time: ApiClientClock,
   signal: AbortSignal,
 ): Promise<T> {
   const finished = new AbortController()

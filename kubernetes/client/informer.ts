@@ -1,9 +1,9 @@
 import type { ApiServerClient } from "./cluster.ts"
-import type { ResourceCollection } from "./collections.ts"
+import type { ApiResourceCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { Reflector } from "./reflector.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /** A cached collection with one watch and many listeners, like client-go's shared informer. */
 export interface Informer<T> {
@@ -32,10 +32,10 @@ export interface InformerListener<T> {
 
 export interface InformerOptions<T> {
   readonly cluster: ApiServerClient
-  readonly collection: ResourceCollection
+  readonly collection: ApiResourceCollection
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
   readonly log: ApiClientLogger
-  readonly time: ClientClock
+  readonly time: ApiClientClock
 }
 
 /** Starts to list and watch a collection. Logs changes of the connection state. */

@@ -10,7 +10,7 @@ import type { ApiServerCredentials } from "./http.ts"
 import { describeKubeconfig } from "./default-config.ts"
 import type { ClusterLogin, PortForwardTarget } from "./login.ts"
 import { forwardPort } from "./port-forward.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
 /** Loads a login from kubeconfig files, merged as kubectl does. `contextName` overrides the current context. */
@@ -41,7 +41,7 @@ export function loadKubeconfigLogin(
 /** Opens a port-forward connection, and authenticates with the ServiceAccount of the Pod in which this process runs. */
 export function forwardPortWithServiceAccount(
   root: string,
-  time: ClientClock,
+  time: ApiClientClock,
   podPort: PortForwardTarget,
 ): ReturnType<ClusterLogin["forward"]> {
   const config = new KubeConfig()

@@ -2,7 +2,9 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
 
 /** Whether this controller may get, create and update the Lease. `reason` is the API server's message. */
-export type LeasePermission = { readonly isAllowed: true } | { readonly isAllowed: false; readonly reason: string }
+export type LeasePermissionCheckResult =
+  | { readonly isAllowed: true }
+  | { readonly isAllowed: false; readonly reason: string }
 
 /**
  * Uses dry-run requests to check whether RBAC allows getting, creating and updating the Lease. If it returns an error, the answer
@@ -12,7 +14,7 @@ export async function checkLeasePermission(
   cluster: Pick<ApiServerClient, "request">,
   { namespace, name }: { readonly namespace: string; readonly name: string },
   signal: AbortSignal,
-): Promise<Result<LeasePermission, string>> {
+): Promise<Result<LeasePermissionCheckResult, string>> {
   const collection = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`
   const body = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec: {} }
   const query = { dryRun: "All" }

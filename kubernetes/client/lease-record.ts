@@ -25,7 +25,7 @@ export function parseLeaseRecord(lease: JsonObject): LeaseRecord {
   }
 }
 
-export interface LeaseClaim {
+export interface LeaseHolderDetails {
   readonly identity: string
   readonly durationMs: number
   readonly wallMs: number
@@ -35,7 +35,13 @@ export interface LeaseClaim {
 }
 
 /** Builds the spec of a held Lease. The duration is rounded up to whole seconds, so that other candidates never take over early. */
-export const buildClaimedLeaseSpec = ({ identity, durationMs, wallMs, term, acquireTime }: LeaseClaim): JsonObject => ({
+export const buildHeldLeaseSpec = ({
+  identity,
+  durationMs,
+  wallMs,
+  term,
+  acquireTime,
+}: LeaseHolderDetails): JsonObject => ({
   holderIdentity: identity,
   leaseDurationSeconds: Math.ceil(durationMs / 1000),
   acquireTime,

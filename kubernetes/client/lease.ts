@@ -4,9 +4,9 @@ import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt } from "./json.ts"
-import { buildClaimedLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
+import { buildHeldLeaseSpec, type LeaseRecord, parseLeaseRecord, buildReleasedLeaseSpec } from "./lease-record.ts"
 import type { ApiClientLogger } from "./log.ts"
-import { formatMicroTimestamp, sleep, systemClock, type ClientClock } from "./time.ts"
+import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from "./time.ts"
 
 /**
  * Options for leader election, which works as in client-go. A candidate takes over when it has seen no change to the Lease for
@@ -55,7 +55,7 @@ export function startLeaderElection(
   options: LeaderElectionOptions,
   handlers: LeaderElectionHandlers,
   log: ApiClientLogger,
-  time: ClientClock = systemClock,
+  time: ApiClientClock = systemClock,
 ): Result<Election, string> {
   const complete = { leaseDurationMs: 15_000, renewDeadlineMs: 10_000, retryPeriodMs: 2_000, ...options }
   const error = validate(complete)
@@ -70,7 +70,7 @@ class Election {
   readonly #options: Required<LeaderElectionOptions>
   readonly #on: LeaderElectionHandlers
   readonly #log: ApiClientLogger
-  readonly #time: ClientClock
+  readonly #time: ApiClientClock
   /** The Lease's `namespace/name`, for messages. */
   readonly #key: string
   readonly #stopping = new AbortController()
@@ -92,7 +92,7 @@ class Election {
     options: Required<LeaderElectionOptions>,
     on: LeaderElectionHandlers,
     log: ApiClientLogger,
-    time: ClientClock,
+    time: ApiClientClock,
   ) {
     this.#cluster = cluster
     this.#options = options
@@ -273,7 +273,7 @@ class Election {
     const previous = current ?? this.#observed
     const term = previous === undefined ? 0 : previous.record.term + (isSameTerm ? 0 : 1)
     const acquireTime = isSameTerm ? previous?.record.spec["acquireTime"] : formatMicroTimestamp(wallMs)
-    const spec = buildClaimedLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
+    const spec = buildHeldLeaseSpec({ identity, durationMs: leaseDurationMs, wallMs, term, acquireTime })
     const body = current
       ? { ...current.lease, spec: { ...current.record.spec, ...spec } }
       : { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata: { name, namespace }, spec }

@@ -3,7 +3,7 @@ import { type ApiServerClient, createApiServerClient } from "./cluster.ts"
 import type { ClusterLogin } from "./login.ts"
 import { loadStaticKubeconfigLogin } from "./plain-kubeconfig.ts"
 import { loadServiceAccountLogin } from "./service-account.ts"
-import { systemClock, type ClientClock, waitWithTimeout } from "./time.ts"
+import { systemClock, type ApiClientClock, waitWithTimeout } from "./time.ts"
 import { getHomeKubeconfigPath, findDefaultKubeconfig, describeKubeconfig } from "./default-config.ts"
 import { findProxyInEnvironment } from "./proxy.ts"
 
@@ -12,7 +12,7 @@ export interface ApiServerClientOptions {
   readonly kubeconfig?: string
   /** The kubeconfig context to use. It defaults to the current context. */
   readonly context?: string
-  readonly time?: ClientClock
+  readonly time?: ApiClientClock
   /** Path prefix of the ServiceAccount files, for tests. */
   readonly root?: string
 }

@@ -7,4 +7,4 @@ export interface ApiClientLogger {
 }
 
 /** Discards all messages. */
-export const silentClientLogger: ApiClientLogger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
+export const noOpApiClientLogger: ApiClientLogger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }

@@ -2,7 +2,7 @@ import type { Duplex } from "node:stream"
 import type { Result } from "../../common/result.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { ApiServerCredentials } from "./http.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /** An API server and its credentials, from a kubeconfig or the Pod's ServiceAccount. */
 export interface ClusterLogin {
@@ -14,7 +14,7 @@ export interface ClusterLogin {
   loadCredentials(): Promise<ApiServerCredentials>
   /** Formats an error of `loadCredentials` without secrets. */
   describeFailure(thrown: unknown): string
-  forward(time: ClientClock, podPort: PortForwardTarget): Promise<Result<Duplex, ApiFailure>>
+  forward(time: ApiClientClock, podPort: PortForwardTarget): Promise<Result<Duplex, ApiFailure>>
 }
 
 export interface PortForwardTarget {

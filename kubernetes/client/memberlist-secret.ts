@@ -5,7 +5,7 @@ import { secretCollection } from "./collections.ts"
 import type { ApiFailure } from "./failure.ts"
 import { getListItems } from "./json.ts"
 import { getUid } from "./metadata.ts"
-import { computeBackoffMs, sleep, systemClock, type ClientClock } from "./time.ts"
+import { computeBackoffMs, sleep, systemClock, type ApiClientClock } from "./time.ts"
 
 export interface MemberlistSecretOptions {
   readonly namespace: string
@@ -24,7 +24,7 @@ const isPermanent = (error: ApiFailure) => error.kind === "refused" && error.sta
 export async function ensureMemberlistSecret(
   cluster: Pick<ApiServerClient, "request">,
   { namespace, name, deployment }: MemberlistSecretOptions,
-  time: ClientClock = systemClock,
+  time: ApiClientClock = systemClock,
 ): Promise<Result<"present" | "created", string>> {
   const { path, resource } = secretCollection(namespace)
 

@@ -21,7 +21,7 @@ export interface OwnerReference {
 }
 
 /** Returns an object's owner references with `owner` as the only Pod among them. Returns undefined if no change is needed. */
-export function withOwnerReference(
+export function replacePodOwnerReference(
   currentReferences: unknown,
   owner: OwnerReference | undefined,
 ): readonly unknown[] | undefined {

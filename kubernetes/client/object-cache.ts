@@ -75,7 +75,7 @@ function withoutManagedFields(object: JsonObject): JsonObject {
 }
 
 /** Returns `namespace/name`, the name of a cluster-scoped object, or undefined without a name. */
-export function getCacheKey(object: unknown): string | undefined {
+export function getObjectCacheKey(object: unknown): string | undefined {
   const { namespace, name } = getObjectAt(object, "metadata")
   if (typeof name !== "string" || name === "") return undefined
   return typeof namespace === "string" && namespace !== "" ? `${namespace}/${name}` : name

@@ -6,7 +6,7 @@ import { isNotFound } from "./failure.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString, getListItems, asObjectArray } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import { sleep, type ClientClock, formatTimestamp } from "./time.ts"
+import { sleep, type ApiClientClock, formatTimestamp } from "./time.ts"
 
 /** The reason in the Ready condition of a Pod that Troupe has marked as not ready, because its node is dead. */
 export const deadNodeConditionReason = "TroupeNodeIsDead"
@@ -19,7 +19,7 @@ const maxParallelWrites = 16
 const headStartMs = 250
 
 /** The fields of a Service that are needed to remove the Pods of a dead node from its endpoints. */
-export interface ServiceForPodReadiness {
+export interface ServicePodSelectionFacts {
   readonly facts: ServiceFacts
   readonly publishNotReadyAddresses: boolean
 }
@@ -33,9 +33,9 @@ type Change = (pod: JsonObject) => JsonObject | undefined
  */
 export function createPodReadinessWriter(
   cluster: ApiServerClient,
-  services: () => ReadonlyMap<string, ServiceForPodReadiness>,
+  services: () => ReadonlyMap<string, ServicePodSelectionFacts>,
   log: ApiClientLogger,
-  time: ClientClock,
+  time: ApiClientClock,
 ) {
   const reconciler = startReconciler({ description: "readiness of Pods", workers: 2, reconcile, log, time })
   const desiredByNode = new Map<string, "not-ready" | "restored">()

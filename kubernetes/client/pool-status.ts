@@ -1,5 +1,5 @@
 import { setLruEntry } from "../../common/collections.ts"
-import type { PoolStatus } from "../../config/cluster-api.ts"
+import type { IpAddressPoolStatusCounters } from "../../config/cluster-api.ts"
 import type { ApiServerClient } from "./cluster.ts"
 import { metallbCollection } from "./collections.ts"
 import { isNotFound } from "./failure.ts"
@@ -7,7 +7,7 @@ import { type JsonObject, getObjectAt } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
 import { getObjectName } from "./metadata.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 const counters = ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"] as const
 const maxPools = 10_000
@@ -17,9 +17,9 @@ export function createPoolStatusWriter(
   cluster: ApiServerClient,
   namespace: string,
   log: ApiClientLogger,
-  time: ClientClock,
+  time: ApiClientClock,
 ) {
-  const desiredByPool = new Map<string, PoolStatus>()
+  const desiredByPool = new Map<string, IpAddressPoolStatusCounters>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
   const reconciler = startReconciler({ description: "statuses of pools", workers: 2, reconcile, log, time })
 
@@ -51,7 +51,7 @@ export function createPoolStatusWriter(
 
   return {
     reconciler,
-    write(status: PoolStatus): void {
+    write(status: IpAddressPoolStatusCounters): void {
       setLruEntry(desiredByPool, status.name, status, maxPools)
       reconciler.enqueue(status.name)
     },
@@ -74,7 +74,7 @@ export function createPoolStatusWriter(
 
 function hasStatus(
   pool: JsonObject,
-  desired: PoolStatus,
+  desired: IpAddressPoolStatusCounters,
   isEqual: (present: bigint, wanted: bigint) => boolean,
 ): boolean {
   const status = getObjectAt(pool, "status")

@@ -4,7 +4,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type ApiFailure, toUnreachableFailure } from "./failure.ts"
 import { asString, getObjectAt } from "./json.ts"
 import type { PortForwardTarget } from "./login.ts"
-import { type ClientClock, waitWithTimeout } from "./time.ts"
+import { type ApiClientClock, waitWithTimeout } from "./time.ts"
 
 const openWithinMs = 10_000
 
@@ -14,7 +14,7 @@ const openWithinMs = 10_000
  */
 export async function forwardPort(
   config: KubeConfig,
-  time: ClientClock,
+  time: ApiClientClock,
   podPort: PortForwardTarget,
 ): Promise<Result<Duplex, ApiFailure>> {
   const { namespace, pod, port } = podPort

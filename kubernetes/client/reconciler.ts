@@ -1,9 +1,13 @@
 import { setLruEntry } from "../../common/collections.ts"
-import { type WorkQueueCounts, createWorkQueueMeter, type ReconcileOutcomeLabel } from "../../common/work-meter.ts"
+import {
+  type WorkQueueCounts,
+  createWorkQueueMetricsRecorder,
+  type ReconcileOutcomeLabel,
+} from "../../common/work-meter.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiFailure } from "./failure.ts"
 import type { ApiClientLogger } from "./log.ts"
-import { computeBackoffMs, type ClientClock } from "./time.ts"
+import { computeBackoffMs, type ApiClientClock } from "./time.ts"
 
 /**
  * A deduplicating work queue with workers, as in controller-runtime. Failed keys are retried with exponential back-off.
@@ -52,7 +56,7 @@ export interface ReconcilerOptions {
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
   readonly log: ApiClientLogger
-  readonly time: ClientClock
+  readonly time: ApiClientClock
 }
 
 /** The retry delays of one key in the work queue. */
@@ -88,7 +92,7 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
   const failing = new Set<string>()
   const reasons = new Set<string>()
   const counts = { rounds: 0, writes: 0, retries: 0 }
-  const meter = createWorkQueueMeter(() => time.monotonicMs())
+  const meter = createWorkQueueMetricsRecorder(() => time.monotonicMs())
   let isStopped = false
   let current = new AbortController()
 

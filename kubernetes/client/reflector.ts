@@ -1,15 +1,15 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import type { ResourceCollection } from "./collections.ts"
+import type { ApiResourceCollection } from "./collections.ts"
 import { getResourceVersion } from "./metadata.ts"
-import { type ObjectCache, type ObjectCacheEntry, createObjectCache, getCacheKey } from "./object-cache.ts"
+import { type ObjectCache, type ObjectCacheEntry, createObjectCache, getObjectCacheKey } from "./object-cache.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString } from "./json.ts"
 import { readLines } from "./lines.ts"
 import { isConnectionReplacedError } from "./shared-connection.ts"
-import { computeBackoffMs, sleep, type ClientClock } from "./time.ts"
+import { computeBackoffMs, sleep, type ApiClientClock } from "./time.ts"
 
-export interface ReflectorEvents<T> {
+export interface ReflectorEventHandlers<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
   changed(key: string, value: T | undefined): void
   /**
@@ -26,11 +26,11 @@ export interface ReflectorEvents<T> {
 
 export interface ReflectorOptions<T> {
   readonly cluster: ApiServerClient
-  readonly collection: ResourceCollection
+  readonly collection: ApiResourceCollection
   /** Converts an object to the cached value. Returns undefined to ignore the object. */
   readonly keep: (object: JsonObject, previous: T | undefined) => T | undefined
-  readonly on: ReflectorEvents<T>
-  readonly time: ClientClock
+  readonly on: ReflectorEventHandlers<T>
+  readonly time: ApiClientClock
 }
 
 /** The result of one list or watch. */
@@ -57,9 +57,9 @@ const pollMs = 60_000
 /** Caches one collection by list and watch, like client-go's Reflector. Starts at once. Errors never clear the cache. */
 export class Reflector<T> {
   readonly #cluster: ApiServerClient
-  readonly #collection: ResourceCollection
-  readonly #on: ReflectorEvents<T>
-  readonly #time: ClientClock
+  readonly #collection: ApiResourceCollection
+  readonly #on: ReflectorEventHandlers<T>
+  readonly #time: ApiClientClock
   readonly #cache: ObjectCache<T>
   readonly #stopped = new AbortController()
   readonly #finished: Promise<void>
@@ -196,7 +196,7 @@ export class Reflector<T> {
       if (version === "" || !(Array.isArray(items) || items === null))
         return this.#fail("the API server returned a malformed list")
       for (const item of items ?? []) {
-        const key = getCacheKey(item)
+        const key = getObjectCacheKey(item)
         if (key !== undefined) entries.set(key, this.#cache.convert(key, item as JsonObject))
       }
       next = asString(getObjectAt(metadata)["continue"]) || undefined
@@ -306,7 +306,7 @@ export class Reflector<T> {
       return status === 410 ? { kind: "expired" } : this.#fail(asString(object["message"]) || `status ${status}`)
     }
     const version = getResourceVersion(object)
-    const key = getCacheKey(object)
+    const key = getObjectCacheKey(object)
     if (version === "") return failMalformed()
     if (event["type"] !== "BOOKMARK") {
       if (key === undefined) return failMalformed()

@@ -7,7 +7,7 @@ import type { ApiClientLogger } from "./log.ts"
 import { getUid } from "./metadata.ts"
 import { type ReconcileResult, startReconciler } from "./reconciler.ts"
 import type { LoadBalancerStatusWriter } from "./status-write.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /**
  * Creates a reconciler that writes entries of `status.conditions` on Services. It skips a Service that is not in the cache, or
@@ -16,7 +16,7 @@ import type { ClientClock } from "./time.ts"
 export function createServiceConditionWriter(
   writer: LoadBalancerStatusWriter,
   log: ApiClientLogger,
-  time: ClientClock,
+  time: ApiClientClock,
 ) {
   const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
   /** The desired conditions, by condition type. */

@@ -1,4 +1,4 @@
-import type { ServiceProblemReason, ReceivedServiceReport, ServiceReport } from "../../config/cluster-api.ts"
+import type { ServiceProblemReason, ReceivedServiceProblemReport, ServiceReport } from "../../config/cluster-api.ts"
 import { validateSchema } from "../../config/resources/check.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { serviceReportSpecSchema } from "../resources/service-report.ts"
@@ -6,12 +6,12 @@ import { serviceReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 const maxMessageLength = 1024
 
 /** Writes this node's ServiceReport. */
-export const createServiceReportWriter = (context: ResourceWriterContext) =>
+export const createServiceReportWriter = (context: ResourceWriterDependencies) =>
   createSpeakerReportWriter(serviceReportCollection(context.namespace), buildSpec, context)
 
 function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonObject {
@@ -23,7 +23,7 @@ function buildSpec({ nodeName, findings }: ServiceReport, wallMs: number): JsonO
 }
 
 /** Parses a ServiceReport. Returns undefined if it violates the schema. */
-export function parseServiceReport(object: JsonObject): ReceivedServiceReport | undefined {
+export function parseServiceReport(object: JsonObject): ReceivedServiceProblemReport | undefined {
   const spec = validateSchema(serviceReportSpecSchema, object["spec"], "spec")
   if (!spec.ok) return undefined
   const { node, renewTime, findings } = spec.value

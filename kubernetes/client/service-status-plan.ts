@@ -1,7 +1,7 @@
 import type { DesiredServiceStatuses } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { type JsonObject, asArray, getObjectAt, asStringMap, asString, asStringArray, asObjectArray } from "./json.ts"
-import { withOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
+import { replacePodOwnerReference, type OwnerReference, getUid, getResourceVersion } from "./metadata.ts"
 
 /** Selects between ServiceL2Status (`layer2`) and ServiceBGPStatus (`bgp`). */
 
@@ -66,7 +66,7 @@ export function planAnnouncementStatusWrites(
     delete: surplus,
     keep,
     shouldCreate: list !== undefined && keep === undefined,
-    ownerReferences: keep && withOwnerReference(keep.ownerReferences, owner),
+    ownerReferences: keep && replacePodOwnerReference(keep.ownerReferences, owner),
     shouldWriteStatus: keep !== undefined && !matches(keep.status, desired),
   }
 }
@@ -78,9 +78,9 @@ const mayBecome = ({ node, service }: AnnouncementStatusObject["status"], desire
   (node === "" || node === desired.nodeName) && (service === "" || service === desired.service)
 
 const matches = ({ node, service, list }: AnnouncementStatusObject["status"], desired: DesiredAnnouncementStatus) =>
-  node === desired.nodeName && service === desired.service && isSameList(list, desired.list ?? [])
+  node === desired.nodeName && service === desired.service && areStringListsEqual(list, desired.list ?? [])
 
-export const isSameList = (a: readonly string[], b: readonly string[]) =>
+export const areStringListsEqual = (a: readonly string[], b: readonly string[]) =>
   a.length === b.length && a.every((item, i) => item === b[i])
 
 export function buildAnnouncementStatusLabels({

@@ -14,7 +14,7 @@ import {
   isEmptyAnnouncementStatusPlan,
   type AnnouncementStatusWritePlan,
   planAnnouncementStatusWrites,
-  isSameList,
+  areStringListsEqual,
   buildAnnouncementStatusFields,
   type AnnouncementStatusKind,
   announcementStatusLabelKeys,
@@ -22,7 +22,7 @@ import {
   parseAnnouncementStatusObject,
   type DesiredAnnouncementStatus,
 } from "./service-status-plan.ts"
-import { mergePatchContentType, type ResourceWriterContext } from "./writer.ts"
+import { mergePatchContentType, type ResourceWriterDependencies } from "./writer.ts"
 
 const kinds = {
   layer2: { resource: "servicel2statuses", kind: "ServiceL2Status", generateName: "l2-" },
@@ -36,7 +36,7 @@ const watchLagMs = 10_000
  * Reconciles the ServiceL2Status or ServiceBGPStatus objects of the Services that this node announces. The informer's cache lags
  * behind writes, so the reconciler remembers each written object until the cache catches up. This prevents duplicate writes.
  */
-export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, context: ResourceWriterContext) {
+export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, context: ResourceWriterDependencies) {
   const { cluster, namespace, getOwnPod, startInformer, log, time } = context
   const names = kinds[kind]
   const collection = metallbCollection(namespace, names.resource, names.kind)
@@ -230,7 +230,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
       for (const [service, unsorted] of next.services) {
         const [old, list] = [services.get(service), [...new Set(unsorted)].sort()]
         services.set(service, list)
-        if (!isFirst && (old === undefined || !isSameList(old, list))) reconciler.enqueue(service)
+        if (!isFirst && (old === undefined || !areStringListsEqual(old, list))) reconciler.enqueue(service)
       }
       for (const service of next.removed ?? services.keys().filter((key) => !next.services.has(key))) {
         if (services.delete(service)) reconciler.enqueue(service)

@@ -16,7 +16,7 @@ import {
   pickReconciledFields,
   reconcileOwnedObject,
   type ApiRequestSender,
-  type ResourceWriterContext,
+  type ResourceWriterDependencies,
 } from "./writer.ts"
 
 const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as const
@@ -27,7 +27,7 @@ const crdRetryMs = 90_000
  * Reconciles one BGPSessionState for each session of this node, and deletes those of removed peers. Writes nothing
  * while the CRD is missing.
  */
-export function createBgpSessionStateWriter(context: ResourceWriterContext) {
+export function createBgpSessionStateWriter(context: ResourceWriterDependencies) {
   const { cluster, namespace, startInformer, log, time } = context
   const collection = bgpSessionStateCollection(namespace)
   const { path, resource } = collection

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises"
 import type { TLSSocket } from "node:tls"
 import { dialTls } from "./dial.ts"
 import type { HttpResponse, HttpRequest, ClientTlsOptions } from "./exchange.ts"
-import { sleep, type ClientClock } from "./time.ts"
+import { sleep, type ApiClientClock } from "./time.ts"
 
 /** A health check waits this long for the PING acknowledgement, plus twice the last round-trip time. */
 const healthTimeoutMs = 200
@@ -28,7 +28,7 @@ const connectionWindowBytes = 1024 * streamWindowBytes
 export class SharedHttp2Connection {
   readonly #server: URL
   readonly #tls: ClientTlsOptions
-  readonly #time: ClientClock
+  readonly #time: ApiClientClock
   /** The HTTP/2 session for new requests. The promise resolves to undefined if the server does not support HTTP/2. */
   #current: Promise<Session | undefined> | undefined
   readonly #closed = new AbortController()
@@ -39,7 +39,7 @@ export class SharedHttp2Connection {
   /** All open HTTP/2 sessions: the current one, and older ones that still have pending requests. */
   readonly #sessions = new Set<Session>()
 
-  constructor(server: URL, tls: ClientTlsOptions, time: ClientClock) {
+  constructor(server: URL, tls: ClientTlsOptions, time: ApiClientClock) {
     this.#server = server
     this.#tls = tls
     this.#time = time
@@ -145,13 +145,13 @@ class Session {
   readonly socket: TLSSocket
   /** The round-trip time that the last health check measured. */
   roundTripMs = 0
-  readonly #time: ClientClock
+  readonly #time: ApiClientClock
   readonly #requests = new Set<ClientHttp2Stream>()
   #unansweredPings = 0
   #pendingProbe: AbortSignal | undefined
   #stopPings = () => {}
 
-  constructor(origin: string, socket: TLSSocket, time: ClientClock) {
+  constructor(origin: string, socket: TLSSocket, time: ApiClientClock) {
     // Fail the open requests before Node's own `close` listener runs. That listener would treat a truncated response as complete.
     socket.once("close", () => {
       for (const stream of this.#requests) if (!stream.closed) stream.destroy(createResetError())

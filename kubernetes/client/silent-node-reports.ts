@@ -5,10 +5,10 @@ import { silentNodeReportCollection } from "./collections.ts"
 import type { JsonObject } from "./json.ts"
 import { createSpeakerReportWriter } from "./speaker-reports.ts"
 import { formatMicroTimestamp } from "./time.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 /** Writes this node's SilentNodeReport. */
-export const createSilentNodeReportWriter = (context: ResourceWriterContext) =>
+export const createSilentNodeReportWriter = (context: ResourceWriterDependencies) =>
   createSpeakerReportWriter(silentNodeReportCollection(context.namespace), buildSpec, context, { isUrgent: true })
 
 function buildSpec({ nodeName, silentForMs, answered, wallMs }: SilentNodeReport, nowMs: number): JsonObject {

@@ -1,19 +1,19 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { isNotFound } from "./failure.ts"
 import { toReconcileResult, type ReconcileResult, startReconciler } from "./reconciler.ts"
-import type { ResourceCollection } from "./collections.ts"
+import type { ApiResourceCollection } from "./collections.ts"
 import { sendHedgedRequest } from "./hedge.ts"
 import type { JsonObject } from "./json.ts"
-import type { ResourceWriterContext } from "./writer.ts"
+import type { ResourceWriterDependencies } from "./writer.ts"
 
 /**
  * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
  * the node. If `isUrgent` is true and a write is slow, a second copy of the request is sent in parallel.
  */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
-  { path, resource, apiVersion, kind }: ResourceCollection,
+  { path, resource, apiVersion, kind }: ApiResourceCollection,
   buildSpec: (report: Report, wallMs: number) => JsonObject,
-  { cluster, namespace, getOwnPod, log, time }: ResourceWriterContext,
+  { cluster, namespace, getOwnPod, log, time }: ResourceWriterDependencies,
   { isUrgent = false } = {},
 ) {
   const reconciler = startReconciler({ description: kind, workers: 1, reconcile, log, time })

@@ -1,4 +1,4 @@
-import type { ServiceStatusWrite, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
+import type { ServiceStatusUpdateRequest, ServiceStatusWriteResult } from "../../config/cluster-api.ts"
 import type { ServiceCondition, ServiceKey } from "../../config/facts.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { parseIp } from "../../protocols/ip.ts"
@@ -6,7 +6,7 @@ import type { ApiServerClient } from "./cluster.ts"
 import type { ApiFailure } from "./failure.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { isResourceVersionAtLeast, getUid, getResourceVersion } from "./metadata.ts"
-import { type ClientClock, formatTimestamp } from "./time.ts"
+import { type ApiClientClock, formatTimestamp } from "./time.ts"
 
 /**
  * Writes a Service's addresses and annotations with one PUT on `services/status`, because RBAC does not let the controller update
@@ -14,13 +14,13 @@ import { type ClientClock, formatTimestamp } from "./time.ts"
  */
 export function createLoadBalancerStatusWriter(
   cluster: ApiServerClient,
-  time: ClientClock,
+  time: ApiClientClock,
   getCached: (key: string) => JsonObject | undefined,
 ) {
   // The Services as returned by our own writes. Each is kept until the watch delivers the same or a newer version.
   const written = new Map<string, JsonObject>()
 
-  async function write(desired: ServiceStatusWrite): Promise<ServiceStatusWriteResult> {
+  async function write(desired: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult> {
     const current = await read(desired)
     if ("kind" in current) return current
     if (getUid(current.object) !== desired.uid) return { kind: "gone" }
@@ -57,7 +57,7 @@ export function createLoadBalancerStatusWriter(
   async function read({
     key,
     resourceVersion,
-  }: ServiceStatusWrite): Promise<{ readonly object: JsonObject } | ServiceStatusWriteResult> {
+  }: ServiceStatusUpdateRequest): Promise<{ readonly object: JsonObject } | ServiceStatusWriteResult> {
     const candidates = [written.get(key), getCached(key)].filter((object) => object !== undefined)
     const match = candidates.find((object) => getResourceVersion(object) === resourceVersion) ?? candidates.at(-1)
     if (match !== undefined) return { object: match }
@@ -91,7 +91,7 @@ export function createLoadBalancerStatusWriter(
 }
 
 export type LoadBalancerStatusWriter = ReturnType<typeof createLoadBalancerStatusWriter>
-type Conditions = NonNullable<ServiceStatusWrite["conditions"]>
+type Conditions = NonNullable<ServiceStatusUpdateRequest["conditions"]>
 
 function getServicePath(key: ServiceKey): string {
   const [namespace = "", name = ""] = key.split("/")
@@ -106,7 +106,11 @@ const withStatusFields = (service: JsonObject, change: JsonObject): JsonObject =
 })
 
 /** Returns the Service with the desired status. Ingress entries that stay keep their other fields, such as `ipMode`. */
-export function withServiceStatus(service: JsonObject, desired: ServiceStatusWrite, wallMs: number): JsonObject {
+export function withServiceStatus(
+  service: JsonObject,
+  desired: ServiceStatusUpdateRequest,
+  wallMs: number,
+): JsonObject {
   const { ingress, annotations, conditions } = desired
   const canonicalize = (ip: string) => parseIp(ip) ?? ip
   const entries = asObjectArray(getObjectAt(service, "status", "loadBalancer")["ingress"])

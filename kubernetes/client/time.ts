@@ -1,5 +1,5 @@
 /** Clocks, timers and randomness, which tests can replace. */
-export interface ClientClock {
+export interface ApiClientClock {
   /** Milliseconds since 1970, for Kubernetes timestamps. */
   wallMs(): number
   /** Milliseconds on a monotonic clock. */
@@ -11,7 +11,7 @@ export interface ClientClock {
 }
 
 /** The system's clocks, timers and random numbers. */
-export const systemClock: ClientClock = {
+export const systemClock: ApiClientClock = {
   wallMs: Date.now,
   monotonicMs: () => performance.now(),
   after(delayMs, run) {
@@ -22,7 +22,7 @@ export const systemClock: ClientClock = {
 }
 
 /** Resolves after the delay, or at once when the signal aborts. */
-export function sleep(time: ClientClock, delayMs: number, signal: AbortSignal): Promise<void> {
+export function sleep(time: ApiClientClock, delayMs: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const finish = () => {
@@ -37,7 +37,7 @@ export function sleep(time: ClientClock, delayMs: number, signal: AbortSignal): 
 
 /** Waits for `work`, and returns undefined if it takes longer than `timeoutMs`. The work is not cancelled. */
 export async function waitWithTimeout<T>(
-  time: ClientClock,
+  time: ApiClientClock,
   timeoutMs: number,
   work: Promise<T>,
 ): Promise<T | undefined> {

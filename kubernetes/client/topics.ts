@@ -2,34 +2,34 @@ import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import type { EndpointSliceFacts } from "./facts/endpoints.ts"
 import type { InformerConnectionState, Informer } from "./informer.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /**
  * A change feed for one group of watched Kubernetes objects. A subscriber first gets the current state, and then every change.
  */
-export interface WatchTopic {
+export interface ClusterChangeFeed {
   isReady(): boolean
   getConnections(): readonly InformerConnectionState[]
   /** Returns the notifications that give a new subscriber the current state of the watched objects. */
-  replay(): Iterable<WatchTopicNotification>
-  listeners: Set<WatchTopicListener>
+  replay(): Iterable<ChangeFeedNotification>
+  listeners: Set<ChangeFeedListener>
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type WatchTopicNotification = (on: ClusterWatchHandlers) => void
+export type ChangeFeedNotification = (on: ClusterWatchHandlers) => void
 
-export interface WatchTopicListener {
-  notify(notification: WatchTopicNotification): void
+export interface ChangeFeedListener {
+  notify(notification: ChangeFeedNotification): void
   onReady(): void
   onConnectionChange(): void
 }
 
-/** Creates a `WatchTopic` that sends one notification for each changed object of the informer. */
-export function createPerObjectWatchTopic<T>(
+/** Creates a `ClusterChangeFeed` that sends one notification for each changed object of the informer. */
+export function createPerObjectChangeFeed<T>(
   informer: Informer<T>,
-  toNotification: (key: string, value: T | undefined) => WatchTopicNotification,
-): WatchTopic {
-  const topic: WatchTopic = {
+  toNotification: (key: string, value: T | undefined) => ChangeFeedNotification,
+): ClusterChangeFeed {
+  const topic: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
     replay: () => informer.values.entries().map(([key, value]) => toNotification(key, value)),
@@ -44,13 +44,13 @@ export function createPerObjectWatchTopic<T>(
 }
 
 /**
- * Creates a `WatchTopic` for the endpoints of each Service, merged from all of the Service's
+ * Creates a `ClusterChangeFeed` for the endpoints of each Service, merged from all of the Service's
  * EndpointSlices. If `services` is set, only the Services in that informer are included.
  */
-export function createEndpointsWatchTopic(
+export function createEndpointsChangeFeed(
   informer: Informer<EndpointSliceFacts>,
   services?: Informer<unknown>,
-): WatchTopic {
+): ClusterChangeFeed {
   const slicesByService = new Map<ServiceKey, Set<string>>()
   const serviceBySlice = new Map<string, ServiceKey>()
   const dirty = new Set<ServiceKey>()
@@ -59,14 +59,14 @@ export function createEndpointsWatchTopic(
    * EndpointSlice is deleted.
    */
   const published = new Set<ServiceKey>()
-  const topic: WatchTopic = {
+  const topic: ClusterChangeFeed = {
     isReady: () => informer.isListed,
     getConnections: () => [informer.connection],
     replay: () => published.values().map(toNotification),
     listeners: new Set(),
   }
 
-  function toNotification(key: ServiceKey): WatchTopicNotification {
+  function toNotification(key: ServiceKey): ChangeFeedNotification {
     const slices = [...(slicesByService.get(key) ?? [])].sort()
     const endpoints = slices.flatMap((slice) => informer.values.get(slice)?.endpoints ?? [])
     return (on) => on.endpoints?.(key, { key, endpoints })
@@ -123,18 +123,18 @@ export function createEndpointsWatchTopic(
 const burstMs = 25
 
 /**
- * Creates a `WatchTopic` that sends the complete state after each burst of changes. It sends
+ * Creates a `ClusterChangeFeed` that sends the complete state after each burst of changes. It sends
  * nothing until every informer has listed its collection.
  */
-export function createSnapshotWatchTopic(
+export function createSnapshotChangeFeed(
   informers: readonly Informer<unknown>[],
-  toNotification: () => WatchTopicNotification,
-  time: ClientClock,
-): WatchTopic {
-  let latest: WatchTopicNotification | undefined
+  toNotification: () => ChangeFeedNotification,
+  time: ApiClientClock,
+): ClusterChangeFeed {
+  let latest: ChangeFeedNotification | undefined
   let cancel: (() => void) | undefined
   const areAllListed = () => informers.every((informer) => informer.isListed)
-  const topic: WatchTopic = {
+  const topic: ClusterChangeFeed = {
     isReady: () => latest !== undefined,
     getConnections: () => informers.map((informer) => informer.connection),
     replay: () => (latest === undefined ? [] : [latest]),
@@ -165,12 +165,12 @@ export function createSnapshotWatchTopic(
   return topic
 }
 
-function notifyAll(topic: WatchTopic, notification: WatchTopicNotification): void {
+function notifyAll(topic: ClusterChangeFeed, notification: ChangeFeedNotification): void {
   for (const listener of topic.listeners) listener.notify(notification)
 }
-function notifyReady(topic: WatchTopic): void {
+function notifyReady(topic: ClusterChangeFeed): void {
   for (const listener of topic.listeners) listener.onReady()
 }
-function notifyConnectionChange(topic: WatchTopic): void {
+function notifyConnectionChange(topic: ClusterChangeFeed): void {
   for (const listener of topic.listeners) listener.onConnectionChange()
 }

@@ -1,5 +1,5 @@
 /** The HTTP method of each Kubernetes verb. */
-export const httpMethodsByVerb = {
+export const httpMethodsByKubernetesVerb = {
   get: "GET",
   list: "GET",
   watch: "GET",
@@ -9,4 +9,4 @@ export const httpMethodsByVerb = {
   delete: "DELETE",
 } as const
 
-export type ApiVerb = keyof typeof httpMethodsByVerb
+export type ApiVerb = keyof typeof httpMethodsByKubernetesVerb

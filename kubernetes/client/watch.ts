@@ -1,13 +1,13 @@
 import type { ClusterWatchHandlers } from "../../config/cluster-api.ts"
 import type { ApiClientLogger } from "./log.ts"
-import type { WatchTopicNotification, WatchTopic } from "./topics.ts"
+import type { ChangeFeedNotification, ClusterChangeFeed } from "./topics.ts"
 
 /**
  * Subscribes to watched objects. The handlers get the current state, then a call of `synced`, and then every change. No handler
  * is called synchronously, or after `stop`.
  */
-export function subscribeToWatchTopics(
-  topics: readonly WatchTopic[],
+export function subscribeToChangeFeeds(
+  topics: readonly ClusterChangeFeed[],
   on: ClusterWatchHandlers,
   server: string,
   log: ApiClientLogger,
@@ -17,7 +17,7 @@ export function subscribeToWatchTopics(
   let wasConnected: boolean | undefined
 
   // Log exceptions from a handler, so that the other handlers keep receiving watch events.
-  const notify: (notification: WatchTopicNotification) => void = (notification) => {
+  const notify: (notification: ChangeFeedNotification) => void = (notification) => {
     if (isStopped) return
     try {
       notification(on)

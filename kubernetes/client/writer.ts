@@ -1,29 +1,29 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { ok, type Result } from "../../common/result.ts"
 import type { ApiRequest, ApiServerClient } from "./cluster.ts"
-import type { ResourceCollection } from "./collections.ts"
+import type { ApiResourceCollection } from "./collections.ts"
 import { type ApiFailure, isNotFound } from "./failure.ts"
 import type { Informer } from "./informer.ts"
 import { asStringMap, getObjectAt, type JsonObject } from "./json.ts"
 import type { ApiClientLogger } from "./log.ts"
-import { getResourceVersion, withOwnerReference } from "./metadata.ts"
+import { getResourceVersion, replacePodOwnerReference } from "./metadata.ts"
 import type { OwnPodReferenceLookup } from "./own-pod.ts"
 import { type ReconcileResult, toReconcileResult } from "./reconciler.ts"
-import type { ClientClock } from "./time.ts"
+import type { ApiClientClock } from "./time.ts"
 
 /** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
-export interface ResourceWriterContext {
+export interface ResourceWriterDependencies {
   readonly cluster: ApiServerClient
   /** The namespace of the objects. */
   readonly namespace: string
   readonly getOwnPod: OwnPodReferenceLookup
   /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */
   readonly startInformer: <T>(
-    collection: ResourceCollection,
+    collection: ApiResourceCollection,
     keep: (object: JsonObject) => T | undefined,
   ) => Informer<T>
   readonly log: ApiClientLogger
-  readonly time: ClientClock
+  readonly time: ApiClientClock
 }
 
 export const mergePatchContentType = "application/merge-patch+json"
@@ -34,7 +34,7 @@ export type ApiRequestSender = (request: Omit<ApiRequest, "signal">) => Promise<
 
 /** A Kubernetes object whose owner reference points to this Pod. Its `spec` is written only when the object is created. */
 interface OwnedObject {
-  readonly collection: ResourceCollection
+  readonly collection: ApiResourceCollection
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   readonly spec?: JsonObject
@@ -47,7 +47,7 @@ interface OwnedObject {
  * then writes its status.
  */
 export async function reconcileOwnedObject(
-  { cluster, namespace, getOwnPod }: ResourceWriterContext,
+  { cluster, namespace, getOwnPod }: ResourceWriterDependencies,
   { collection: { path, resource, apiVersion, kind }, name, labels, spec, writeStatus }: OwnedObject,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
@@ -70,7 +70,7 @@ export async function reconcileOwnedObject(
 
   const current = getObjectAt(object.value, "metadata")
   const currentLabels = asStringMap(current["labels"])
-  const ownerReferences = withOwnerReference(current["ownerReferences"], owner.value)
+  const ownerReferences = replacePodOwnerReference(current["ownerReferences"], owner.value)
   if (ownerReferences !== undefined || Object.entries(labels).some(([key, value]) => currentLabels[key] !== value)) {
     const metadata = omitUndefined({ resourceVersion: getResourceVersion(object.value), labels, ownerReferences })
     object = await send({

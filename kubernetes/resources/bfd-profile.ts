@@ -2,7 +2,7 @@ import { bfdProfileSchema as spec } from "../../config/resources/bfd-profile.ts"
 import { emptyStatusSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
-export const bfdProfileKind: CrdDescription = {
+export const bfdProfileCrdDescription: CrdDescription = {
   kind: "BFDProfile",
   plural: "bfdprofiles",
   versions: [

@@ -2,7 +2,7 @@ import { bgpAdvertisementSchema as spec } from "../../config/resources/bgp-adver
 import { emptyStatusSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
-export const bgpAdvertisementKind: CrdDescription = {
+export const bgpAdvertisementCrdDescription: CrdDescription = {
   kind: "BGPAdvertisement",
   plural: "bgpadvertisements",
   versions: [

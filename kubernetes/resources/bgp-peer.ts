@@ -1,26 +1,32 @@
 import { bgpPeerSchema as v1beta2 } from "../../config/resources/bgp-peer.ts"
-import { integerField, labelsField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import {
+  integerSchema,
+  stringMapSchema,
+  arraySchema,
+  objectSchema,
+  stringSchema,
+} from "../../config/resources/schema.ts"
 import { emptyStatusSchema } from "./fields.ts"
 import type { PrinterColumn, CrdDescription } from "./kind.ts"
 
-const legacySelector = objectField(
+const legacySelector = objectSchema(
   {},
   {
-    matchExpressions: arrayField(
-      objectField(
+    matchExpressions: arraySchema(
+      objectSchema(
         {},
-        { key: stringField(), operator: stringField(), values: arrayField(stringField(), { minItems: 1 }) },
+        { key: stringSchema(), operator: stringSchema(), values: arraySchema(stringSchema(), { minItems: 1 }) },
         ["key", "operator", "values"],
       ),
     ),
-    matchLabels: labelsField(),
+    matchLabels: stringMapSchema(),
   },
 )
 
 const { bfdProfile, ebgpMultiHop, holdTime, keepaliveTime, myASN, nodeSelectors, password } = v1beta2.properties
 const { peerASN, peerAddress, routerID, sourceAddress } = v1beta2.properties
 
-const v1beta1 = objectField(
+const v1beta1 = objectSchema(
   "The settings of the BGP session.",
   {
     bfdProfile,
@@ -28,11 +34,11 @@ const v1beta1 = objectField(
     holdTime,
     keepaliveTime,
     myASN,
-    nodeSelectors: arrayField(legacySelector, nodeSelectors.description),
+    nodeSelectors: arraySchema(legacySelector, nodeSelectors.description),
     password,
     peerASN,
     peerAddress,
-    peerPort: integerField({ minimum: 0, maximum: 16384, description: "TCP port of the peer." }),
+    peerPort: integerSchema({ minimum: 0, maximum: 16384, description: "TCP port of the peer." }),
     routerID,
     sourceAddress,
   },
@@ -46,7 +52,7 @@ const columns: readonly PrinterColumn[] = [
   { name: "Multi Hops", path: ".spec.ebgpMultiHop", type: "string" },
 ]
 
-export const bgpPeerKind: CrdDescription = {
+export const bgpPeerCrdDescription: CrdDescription = {
   kind: "BGPPeer",
   plural: "bgppeers",
   hasConversionWebhook: true,

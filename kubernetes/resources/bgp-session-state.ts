@@ -1,24 +1,24 @@
 import { apiGroup } from "../../common/api-group.ts"
-import { objectField, stringField } from "../../config/resources/schema.ts"
-import { emptyObjectField } from "./fields.ts"
+import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
+import { emptyObjectSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
 /** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s. */
-const status = objectField("The state of the session.", {
-  bgpStatus: stringField("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
-  bfdStatus: stringField("State of the path: up, down, init, adminDown, or N/A without BFD."),
-  node: stringField("The node whose speaker runs this BGP session."),
-  peer: stringField("Address of the peer, or the interface of an unnumbered peer."),
-  vrf: stringField("The VRF in which the session runs, if any."),
-  peerName: stringField("Name of the BGPPeer."),
-  establishedSince: stringField({
+const status = objectSchema("The state of the session.", {
+  bgpStatus: stringSchema("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
+  bfdStatus: stringSchema("State of the path: up, down, init, adminDown, or N/A without BFD."),
+  node: stringSchema("The node whose speaker runs this BGP session."),
+  peer: stringSchema("Address of the peer, or the interface of an unnumbered peer."),
+  vrf: stringSchema("The VRF in which the session runs, if any."),
+  peerName: stringSchema("Name of the BGPPeer."),
+  establishedSince: stringSchema({
     format: "date-time",
     description: "The time at which the session was established. Absent while it is down.",
   }),
-  lastError: stringField("Why the session is not up, or why it last went down."),
+  lastError: stringSchema("Why the session is not up, or why it last went down."),
 })
 
-export const bgpSessionStateKind: CrdDescription = {
+export const bgpSessionStateCrdDescription: CrdDescription = {
   group: apiGroup,
   kind: "BGPSessionState",
   plural: "bgpsessionstates",
@@ -27,7 +27,7 @@ export const bgpSessionStateKind: CrdDescription = {
       name: "v1beta1",
       description: `The state of one BGP session of one node. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
       isStorage: true,
-      properties: { spec: emptyObjectField(), status },
+      properties: { spec: emptyObjectSchema(), status },
       columns: [
         { name: "Node", path: ".status.node", type: "string" },
         { name: "Peer", path: ".status.peer", type: "string" },

@@ -2,7 +2,7 @@ import { communitySchema as spec } from "../../config/resources/community.ts"
 import { emptyStatusSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
-export const communityKind: CrdDescription = {
+export const communityCrdDescription: CrdDescription = {
   kind: "Community",
   plural: "communities",
   versions: [

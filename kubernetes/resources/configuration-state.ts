@@ -1,28 +1,28 @@
-import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
 /** The schema of a `metav1.Condition`. */
-const condition = objectField(
+const condition = objectSchema(
   "Whether one part of the controller or speaker accepted the configuration.",
   {
-    lastTransitionTime: stringField({
+    lastTransitionTime: stringSchema({
       format: "date-time",
       description: "The time at which this condition was last reported.",
     }),
-    message: stringField({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
-    observedGeneration: integerField({
+    message: stringSchema({ maxLength: 32_768, description: "The error message. Empty if there is no error." }),
+    observedGeneration: integerSchema({
       format: "int64",
       minimum: 0,
       description: "The metadata.generation on which this condition is based.",
     }),
-    reason: stringField({
+    reason: stringSchema({
       minLength: 1,
       maxLength: 1024,
       pattern: "^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
       description: "The reason in one CamelCase word.",
     }),
-    status: enumField({ enum: ["True", "False", "Unknown"], description: "Whether the condition holds." }),
-    type: stringField({
+    status: enumSchema({ enum: ["True", "False", "Unknown"], description: "Whether the condition holds." }),
+    type: stringSchema({
       maxLength: 316,
       pattern:
         "^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$",
@@ -32,17 +32,17 @@ const condition = objectField(
   ["lastTransitionTime", "message", "reason", "status", "type"],
 )
 
-const status = objectField("Whether the component accepted the configuration.", {
-  conditions: arrayField(condition, {
+const status = objectSchema("Whether the component accepted the configuration.", {
+  conditions: arraySchema(condition, {
     description: "One condition for each part of the controller or speaker that validates the configuration.",
     "x-kubernetes-list-map-keys": ["type"],
     "x-kubernetes-list-type": "map",
   }),
-  errorSummary: stringField("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
-  result: enumField({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
+  errorSummary: stringSchema("Messages of the failing conditions, one per line. Empty if the configuration is valid."),
+  result: enumSchema({ enum: ["Valid", "Invalid", "Unknown"], description: "The verdict." }),
 })
 
-export const configurationStateKind: CrdDescription = {
+export const configurationStateCrdDescription: CrdDescription = {
   kind: "ConfigurationState",
   plural: "configurationstates",
   versions: [

@@ -1,11 +1,11 @@
 import { ipAddressPoolSchema as spec } from "../../config/resources/ip-address-pool.ts"
-import { integerField, objectField } from "../../config/resources/schema.ts"
+import { integerSchema, objectSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
 // Returns the schema of an address counter. It is an int64, because the count of an IPv6 pool can reach 2⁶³−1.
-const counterField = (description: string) => integerField({ format: "int64", description })
+const counterField = (description: string) => integerSchema({ format: "int64", description })
 
-const status = objectField(
+const status = objectSchema(
   "How full the pool is.",
   {
     assignedIPv4: counterField("IPv4 addresses in use."),
@@ -16,7 +16,7 @@ const status = objectField(
   ["assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"],
 )
 
-export const ipAddressPoolKind: CrdDescription = {
+export const ipAddressPoolCrdDescription: CrdDescription = {
   kind: "IPAddressPool",
   plural: "ipaddresspools",
   versions: [

@@ -1,4 +1,4 @@
-import { objectField, type TypedSchema, stringField } from "../../config/resources/schema.ts"
+import { objectSchema, type TypedSchema, stringSchema } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** The description of a custom resource from which its CRD is generated. */
@@ -78,11 +78,11 @@ export const metallbApiGroup = "metallb.io"
 
 /** Builds the schema of the whole object, including `apiVersion`, `kind` and `metadata`. */
 const buildObjectSchema = ({ description, properties, required = [] }: CrdVersionDescription): TypedSchema =>
-  objectField(
+  objectSchema(
     description,
     {
-      apiVersion: stringField("Group and version of this object's schema."),
-      kind: stringField("The kind of this object."),
+      apiVersion: stringSchema("Group and version of this object's schema."),
+      kind: stringSchema("The kind of this object."),
       metadata: { type: "object" },
       ...properties,
     },

@@ -2,7 +2,7 @@ import { l2AdvertisementSchema as spec } from "../../config/resources/l2-adverti
 import { emptyStatusSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
-export const l2AdvertisementKind: CrdDescription = {
+export const l2AdvertisementCrdDescription: CrdDescription = {
   kind: "L2Advertisement",
   plural: "l2advertisements",
   versions: [

@@ -1,24 +1,24 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { serviceProblemReasons, maxServiceProblemsPerReport } from "../../config/cluster-api.ts"
-import { enumField, integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import { enumSchema, integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
-const finding = objectField(
+const finding = objectSchema(
   {},
   {
-    namespace: stringField("Namespace of the Service."),
-    name: stringField("Name of the Service."),
-    uid: stringField("UID of the Service."),
-    reason: enumField({
+    namespace: stringSchema("Namespace of the Service."),
+    name: stringSchema("Name of the Service."),
+    uid: stringSchema("UID of the Service."),
+    reason: enumSchema({
       description:
         "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by a third node that checks for split brain. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
       enum: [...serviceProblemReasons],
     }),
-    message: stringField({
+    message: stringSchema({
       maxLength: 1024,
       description: "A human-readable description with the nodes and the address.",
     }),
-    nodes: integerField({
+    nodes: integerSchema({
       minimum: 1,
       description: "Number of nodes that must report this finding before the controller accepts it. Default 1.",
     }),
@@ -27,15 +27,15 @@ const finding = objectField(
 )
 
 /** The schema of a ServiceReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
-export const serviceReportSpecSchema = objectField(
+export const serviceReportSpecSchema = objectSchema(
   {},
   {
-    node: stringField("The node of the reporting speaker."),
-    renewTime: stringField({
+    node: stringSchema("The node of the reporting speaker."),
+    renewTime: stringSchema({
       format: "date-time",
       description: "Time of the last report. It is renewed every 15 seconds while there are findings.",
     }),
-    findings: arrayField(finding, {
+    findings: arraySchema(finding, {
       maxItems: maxServiceProblemsPerReport,
       description: "The problems found. Empty if there are none.",
     }),
@@ -43,7 +43,7 @@ export const serviceReportSpecSchema = objectField(
   ["node", "renewTime", "findings"],
 )
 
-export const serviceReportKind: CrdDescription = {
+export const serviceReportCrdDescription: CrdDescription = {
   group: apiGroup,
   kind: "ServiceReport",
   plural: "servicereports",

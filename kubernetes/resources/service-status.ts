@@ -1,11 +1,11 @@
 import { celRule } from "../../config/resources/fields.ts"
-import { arrayField, objectField, stringField } from "../../config/resources/schema.ts"
-import { emptyObjectField } from "./fields.ts"
+import { arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
+import { emptyObjectSchema } from "./fields.ts"
 import type { PrinterColumn, CrdDescription } from "./kind.ts"
 
 /** Returns the schema of a string field that cannot be changed. */
 const immutableField = (description: string) =>
-  stringField({ description, "x-kubernetes-validations": [celRule("self == oldSelf", "Value is immutable")] })
+  stringSchema({ description, "x-kubernetes-validations": [celRule("self == oldSelf", "Value is immutable")] })
 
 const identity = {
   node: immutableField("The announcing node."),
@@ -13,17 +13,17 @@ const identity = {
   serviceNamespace: immutableField("Namespace of the Service."),
 }
 
-const l2Status = objectField("The node and the interfaces that receive the traffic of the Service.", {
-  interfaces: arrayField(
-    objectField({}, { name: stringField("Name of the interface.") }),
+const l2Status = objectSchema("The node and the interfaces that receive the traffic of the Service.", {
+  interfaces: arraySchema(
+    objectSchema({}, { name: stringSchema("Name of the interface.") }),
     "Interfaces that answer for the address. Empty means all interfaces of the node.",
   ),
   ...identity,
 })
 
-const bgpStatus = objectField("The BGP peers to which the node announces the Service.", {
+const bgpStatus = objectSchema("The BGP peers to which the node announces the Service.", {
   ...identity,
-  peers: arrayField(stringField(), "BGPPeers to which the route is advertised, sorted."),
+  peers: arraySchema(stringSchema(), "BGPPeers to which the route is advertised, sorted."),
 })
 
 const defineColumns = (node: string): readonly PrinterColumn[] => [
@@ -32,7 +32,7 @@ const defineColumns = (node: string): readonly PrinterColumn[] => [
   { name: "Service Namespace", path: ".status.serviceNamespace", type: "string" },
 ]
 
-export const serviceL2StatusKind: CrdDescription = {
+export const serviceL2StatusCrdDescription: CrdDescription = {
   kind: "ServiceL2Status",
   plural: "servicel2statuses",
   versions: [
@@ -40,13 +40,13 @@ export const serviceL2StatusKind: CrdDescription = {
       name: "v1beta1",
       description: "Which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
       isStorage: true,
-      properties: { spec: emptyObjectField(), status: l2Status },
+      properties: { spec: emptyObjectSchema(), status: l2Status },
       columns: defineColumns("Allocated Node"),
     },
   ],
 }
 
-export const serviceBGPStatusKind: CrdDescription = {
+export const serviceBGPStatusCrdDescription: CrdDescription = {
   kind: "ServiceBGPStatus",
   plural: "servicebgpstatuses",
   versions: [
@@ -54,7 +54,7 @@ export const serviceBGPStatusKind: CrdDescription = {
       name: "v1beta1",
       description: "The BGP peers to which a node announces a Service. Written by speakers.",
       isStorage: true,
-      properties: { spec: emptyObjectField(), status: bgpStatus },
+      properties: { spec: emptyObjectSchema(), status: bgpStatus },
       columns: defineColumns("Node"),
     },
   ],

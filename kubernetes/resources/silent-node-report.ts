@@ -1,13 +1,13 @@
 import { apiGroup } from "../../common/api-group.ts"
 import { maxSilentNodesPerReport } from "../../config/cluster-api.ts"
-import { integerField, arrayField, objectField, stringField } from "../../config/resources/schema.ts"
+import { integerSchema, arraySchema, objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import type { CrdDescription } from "./kind.ts"
 
-const silent = objectField(
+const silent = objectSchema(
   {},
   {
-    node: stringField("Name of the node."),
-    forMilliseconds: integerField({
+    node: stringSchema("Name of the node."),
+    forMilliseconds: integerSchema({
       minimum: 0,
       description: "How long the node has not answered the reporting speaker.",
     }),
@@ -16,19 +16,19 @@ const silent = objectField(
 )
 
 /** The schema of a SilentNodeReport's `spec`. The kind has no status, so a speaker can write its report with one request. */
-export const silentNodeReportSpecSchema = objectField(
+export const silentNodeReportSpecSchema = objectSchema(
   {},
   {
-    node: stringField("The node of the reporting speaker."),
-    renewTime: stringField({
+    node: stringSchema("The node of the reporting speaker."),
+    renewTime: stringSchema({
       format: "date-time",
       description: "Time of the last report. The speaker renews it every second while any node does not answer.",
     }),
-    silent: arrayField(silent, {
+    silent: arraySchema(silent, {
       maxItems: maxSilentNodesPerReport,
       description: "The nodes that do not answer the reporting speaker. Empty if all nodes answer.",
     }),
-    answered: arrayField(stringField(), {
+    answered: arraySchema(stringSchema(), {
       maxItems: maxSilentNodesPerReport,
       description: "The nodes that still answer the reporting speaker.",
     }),
@@ -36,7 +36,7 @@ export const silentNodeReportSpecSchema = objectField(
   ["node", "renewTime", "silent", "answered"],
 )
 
-export const silentNodeReportKind: CrdDescription = {
+export const silentNodeReportCrdDescription: CrdDescription = {
   group: apiGroup,
   kind: "SilentNodeReport",
   plural: "silentnodereports",

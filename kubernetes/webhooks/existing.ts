@@ -2,12 +2,12 @@ import type { ConfigurationFacts, ResourceFacts } from "../../config/facts.ts"
 import type { ConfigurationKind } from "../../config/validation-error.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 import type { ApiServerClient } from "../client/cluster.ts"
-import { type ResourceCollection, nodeCollection } from "../client/collections.ts"
+import { type ApiResourceCollection, nodeCollection } from "../client/collections.ts"
 import { toNodeFacts } from "../client/facts/cluster.ts"
 import { configurationCollections } from "../client/facts/configuration.ts"
 import { toResourceFacts } from "../client/facts/resource.ts"
 import { type JsonObject, getObjectAt, asString, getListItems } from "../client/json.ts"
-import type { ConfigurationListName } from "./review.ts"
+import type { ConfigurationResourceListName } from "./review.ts"
 
 // The timeout for listing the configuration. The API server waits only ten seconds for a webhook.
 const listTimeoutMs = 8_000
@@ -21,11 +21,11 @@ const maxPages = 200
 export async function listExistingConfiguration(
   cluster: ApiServerClient,
   namespace: string,
-  needed: readonly ConfigurationListName[],
+  needed: readonly ConfigurationResourceListName[],
 ): Promise<Result<Partial<ConfigurationFacts>, string>> {
   const collections = { ...configurationCollections(namespace), nodes: nodeCollection }
   const lists = await Promise.all(needed.map((name) => list(cluster, collections[name])))
-  const found: Partial<Record<ConfigurationListName, unknown>> = {}
+  const found: Partial<Record<ConfigurationResourceListName, unknown>> = {}
   for (const [index, name] of needed.entries()) {
     const listed = lists[index]
     if (listed === undefined) continue
@@ -37,8 +37,8 @@ export async function listExistingConfiguration(
 }
 
 function formatListError(
-  name: ConfigurationListName,
-  needed: readonly ConfigurationListName[],
+  name: ConfigurationResourceListName,
+  needed: readonly ConfigurationResourceListName[],
   kind: string,
   inner: string,
 ): string {
@@ -48,7 +48,7 @@ function formatListError(
 
 function toValidFacts(
   objects: readonly JsonObject[],
-  { kind }: ResourceCollection<ConfigurationKind>,
+  { kind }: ApiResourceCollection<ConfigurationKind>,
 ): readonly ResourceFacts[] {
   return objects.flatMap((object) => {
     const facts = toResourceFacts(object, kind)
@@ -58,7 +58,7 @@ function toValidFacts(
 
 async function list(
   cluster: ApiServerClient,
-  { path, resource }: ResourceCollection,
+  { path, resource }: ApiResourceCollection,
 ): Promise<Result<readonly JsonObject[], string>> {
   const found: JsonObject[] = []
   let next: string | undefined

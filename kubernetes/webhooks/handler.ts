@@ -12,19 +12,19 @@ import {
 import { handleConversionReview } from "./conversion-review.ts"
 import { listExistingConfiguration } from "./existing.ts"
 import {
-  prepareAdmissionReview,
+  precheckAdmissionRequest,
   type AdmissionDecision,
   type WebhookValidationRequest,
-  reviewAdmission,
+  validateAdmissionRequest,
 } from "./review.ts"
 import { conversionWebhookPath, type ValidatingWebhookRule, validatingWebhookRules } from "./rules.ts"
 
-export interface WebhookRequestHead {
+export interface WebhookRequestMetadata {
   readonly method: string
   readonly path: string
   readonly contentType: string
 }
-export interface WebhookRequest extends WebhookRequestHead {
+export interface WebhookRequest extends WebhookRequestMetadata {
   readonly body: string
 }
 
@@ -45,7 +45,7 @@ export interface WebhookOptions {
 
 export interface WebhookHandler {
   /** Checks the method, path and content type before the body is read. Returns an error response if one is wrong. */
-  refuseByHead(head: WebhookRequestHead): WebhookResponse | undefined
+  refuseByHead(head: WebhookRequestMetadata): WebhookResponse | undefined
   /** Handles a request. Returns undefined for an unknown path. Never throws. */
   handle(request: WebhookRequest): Promise<WebhookResponse | undefined>
   counts(): readonly WebhookRequestCount[]
@@ -96,7 +96,7 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
       : toTextResponse(status, message)
   }
 
-  function refuseByHead({ method, path, contentType }: WebhookRequestHead): WebhookResponse | undefined {
+  function refuseByHead({ method, path, contentType }: WebhookRequestMetadata): WebhookResponse | undefined {
     if (!rules.has(path) && path !== conversionWebhookPath) return toTextResponse(404, "not found")
     if (method !== "POST") return refuseRequest(path, 405, "use POST")
     if (contentType.split(";")[0]?.trim().toLowerCase() === "application/json") return undefined
@@ -153,11 +153,11 @@ export function createWebhookHandler({ cluster, namespace, mode, log }: WebhookO
   }
 
   async function decide(request: WebhookValidationRequest): Promise<AdmissionDecision> {
-    const prepared = prepareAdmissionReview(request, namespace)
+    const prepared = precheckAdmissionRequest(request, namespace)
     if ("review" in prepared) return prepared.review
     const existing = await listExistingConfiguration(cluster, namespace, prepared.needed)
     if (!existing.ok) return { decision: "denied", text: existing.error }
-    return reviewAdmission(request, existing.value, namespace, mode)
+    return validateAdmissionRequest(request, existing.value, namespace, mode)
   }
 
   function convert(parsed: unknown, refuse: (status: number, message: string) => WebhookResponse): WebhookResponse {

@@ -20,14 +20,17 @@ export type AdmissionDecision =
   | { readonly decision: "denied"; readonly text: string }
 
 /** The name of a list of existing resources, such as `pools`, that the admission webhook may need for validation. */
-export type ConfigurationListName = Exclude<keyof ConfigurationFacts, "bfdProfiles" | "passwordSecrets" | "namespaces">
+export type ConfigurationResourceListName = Exclude<
+  keyof ConfigurationFacts,
+  "bfdProfiles" | "passwordSecrets" | "namespaces"
+>
 
 const allowed: AdmissionDecision = { decision: "allowed", warnings: [] }
 const deny = (text: string): AdmissionDecision => ({ decision: "denied", text })
 const maxErrorsShown = 10
 const deprecated = "disable mp is deprecated and has no effect since it's the default behavior now"
 
-type ListNames = readonly [ConfigurationListName, ...ConfigurationListName[]]
+type ListNames = readonly [ConfigurationResourceListName, ...ConfigurationResourceListName[]]
 
 /**
  * For each kind, the existing resources that the webhook must list to validate an object of that kind. The first entry is the
@@ -43,12 +46,12 @@ const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, Lis
 
 /**
  * Allows or denies an admission request at once if the answer does not depend on other objects. Otherwise returns which resources
- * the caller must list and pass to `reviewAdmission`.
+ * the caller must list and pass to `validateAdmissionRequest`.
  */
-export function prepareAdmissionReview(
+export function precheckAdmissionRequest(
   { kind, operation, namespace }: WebhookValidationRequest,
   installNamespace: string,
-): { readonly review: AdmissionDecision } | { readonly needed: readonly ConfigurationListName[] } {
+): { readonly review: AdmissionDecision } | { readonly needed: readonly ConfigurationResourceListName[] } {
   // Troupe ignores objects in other namespaces. Deny their creation, but still allow updating and deleting them.
   if (operation === "CREATE" && namespace !== installNamespace)
     return { review: deny(`resource must be created in ${installNamespace} namespace`) }
@@ -57,7 +60,7 @@ export function prepareAdmissionReview(
 }
 
 /** Allows or denies an admission request by validating the whole configuration as it would be after the change. */
-export function reviewAdmission(
+export function validateAdmissionRequest(
   request: WebhookValidationRequest,
   existing: Partial<ConfigurationFacts>,
   installNamespace: string,

@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../protocols/arp/claim.ts"
 import { formatMac } from "../../protocols/ethernet/mac.ts"
 import { getIpFamily, parseIp } from "../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../protocols/ndp/claim.ts"
 import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import type { LabClient } from "../client.ts"
 import type { LabHost } from "../layout.ts"
@@ -13,7 +13,7 @@ const retransmitMs = 25
  * Returns the only interface of a simulated host.
  * @throws {Error} if it has none.
  */
-export function getClientInterface({ packets }: ActorEnvironment): NetworkInterface {
+export function getSimulatedHostInterface({ packets }: ActorEnvironment): NetworkInterface {
   const interfaces = packets.interfaces()
   if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
   return interfaces.value[0]
@@ -29,7 +29,7 @@ export function createSimulatedClient(
   host: LabHost,
   macs: ReadonlyMap<string, string>,
 ): LabClient {
-  const { index: interfaceIndex, mac } = getClientInterface(environment)
+  const { index: interfaceIndex, mac } = getSimulatedHostInterface(environment)
   const neighbors = new Map<string, string>()
   const protocols = {
     ipv4: {
@@ -43,7 +43,7 @@ export function createSimulatedClient(
       name: "NDP",
       frames: "neighbour-advertisement",
       source: host.address6,
-      encode: buildSolicitationFrame,
+      encode: buildNeighborSolicitationFrame,
       decode: decodeNdpIpMacBinding,
     },
   } as const

@@ -6,7 +6,7 @@ import { createSimulator } from "../../supervision/simulator/environment.ts"
 import type { LabClient } from "../client.ts"
 import { gossipPort, type LabHost, type LabLayout } from "../layout.ts"
 import type { LabNetwork } from "../network.ts"
-import { getClientInterface, createSimulatedClient } from "./client.ts"
+import { getSimulatedHostInterface, createSimulatedClient } from "./client.ts"
 
 const tickMs = 5
 /**
@@ -30,7 +30,7 @@ export class SimulatedNetwork implements LabNetwork {
 
   constructor(layout: LabLayout) {
     this.#layout = layout
-    for (const node of layout.nodes) this.macs.set(formatMac(getClientInterface(this.boot(node)).mac), node.name)
+    for (const node of layout.nodes) this.macs.set(formatMac(getSimulatedHostInterface(this.boot(node)).mac), node.name)
     this.client = createSimulatedClient(this.boot(layout.client), layout.client, this.macs)
     this.#clock = this.#followRealTime()
   }

@@ -2,10 +2,10 @@ import { bfdDiagnostics } from "./iana.ts"
 import type { BfdPacket, BfdSessionState } from "./packet.ts"
 import type { BfdRemoteState, BfdSession, BfdSettings } from "./state.ts"
 import {
-  getSlowTransmitIntervalUs,
+  getBfdTxIntervalWhileNotUpUs,
   computeDetectionTimeUs,
   computeEchoIntervalUs,
-  applyJitterMs,
+  computeJitteredBfdIntervalMs,
   computeRemoteDetectionTimeUs,
   computeTransmitIntervalUs,
 } from "./timing.ts"
@@ -66,9 +66,9 @@ export const createBfdSession = (settings: BfdSettings, localDiscriminator: numb
   localDiscriminator,
   state: "admin-down",
   diagnostic: bfdDiagnostics.none,
-  desiredMinTxUs: getSlowTransmitIntervalUs(settings),
+  desiredMinTxUs: getBfdTxIntervalWhileNotUpUs(settings),
   requiredMinRxUs: settings.requiredMinRxUs,
-  transmitUs: getSlowTransmitIntervalUs(settings),
+  transmitUs: getBfdTxIntervalWhileNotUpUs(settings),
   receiveUs: settings.requiredMinRxUs,
   poll: "none",
   pacedUs: 0,
@@ -168,12 +168,12 @@ function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: n
   const next =
     to === "up"
       ? advertise(changed, settings.desiredMinTxUs, settings.requiredMinRxUs)
-      : advertise(changed, getSlowTransmitIntervalUs(settings), settings.requiredMinRxUs)
+      : advertise(changed, getBfdTxIntervalWhileNotUpUs(settings), settings.requiredMinRxUs)
   return chain([next, [{ kind: "state-changed", from, to }]], (now) => transmit(now, random), adjustEcho)
 }
 
 function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
-  const desired = before.state === "up" ? settings.desiredMinTxUs : getSlowTransmitIntervalUs(settings)
+  const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdTxIntervalWhileNotUpUs(settings)
   // When echo mode is turned off, forget that an Echo packet has returned. One must return again before losses count as a
   // failure.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
@@ -231,7 +231,7 @@ function pace(session: BfdSession, random: number): Step {
 
 function startPacing(session: BfdSession, random: number): Step {
   const pacedUs = computeTransmitIntervalUs(session)
-  const afterMs = applyJitterMs(pacedUs, session.settings.detectMultiplier, random)
+  const afterMs = computeJitteredBfdIntervalMs(pacedUs, session.settings.detectMultiplier, random)
   return [{ ...session, pacedUs }, [{ kind: "set-timer", timer: "transmit", afterMs }]]
 }
 

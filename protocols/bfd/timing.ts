@@ -6,7 +6,7 @@ const slowUs = 1_000_000
 const initialRemoteMinRxUs = 1
 const u32 = 2 ** 32
 
-export const getSlowTransmitIntervalUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
+export const getBfdTxIntervalWhileNotUpUs = (settings: BfdSettings): number => Math.max(settings.desiredMinTxUs, slowUs)
 
 /** Returns the negotiated transmit interval before jitter (RFC 5880 §6.8.7). */
 export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): number =>
@@ -27,7 +27,7 @@ export const computeRemoteDetectionTimeUs = (session: BfdSession): number | unde
  * Applies jitter to a transmit interval (RFC 5880 §6.8.7). The result is 75 to 100% of the interval, or 75 to 90% if Detect Mult
  * is 1. `random` is a random unsigned 32-bit integer.
  */
-export function applyJitterMs(intervalUs: number, detectMultiplier: number, random: number): number {
+export function computeJitteredBfdIntervalMs(intervalUs: number, detectMultiplier: number, random: number): number {
   const span = detectMultiplier === 1 ? 0.15 : 0.25
   return (intervalUs * (0.75 + (random / u32) * span)) / 1000
 }

@@ -3,7 +3,7 @@ import { err, ok, type Result } from "../../common/result.ts"
 import { type AsPath, decodeAsPath, encodeAsPath } from "./as-path.ts"
 import {
   sortCommunities,
-  type Communities,
+  type BgpCommunities,
   decodeExtendedCommunities,
   decodeLargeCommunities,
   encodeExtendedCommunities,
@@ -14,9 +14,9 @@ import {
   decodeMpUnreach,
   encodeMpReach,
   encodeMpUnreach,
-  decodeMpFamily,
-  type MpReach,
-  type MpUnreach,
+  decodeMultiprotocolFamily,
+  type MpReachNlriAttribute,
+  type MpUnreachNlriAttribute,
 } from "./mp-nlri.ts"
 import { asTrans } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
@@ -25,7 +25,7 @@ import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts
 export type BgpOrigin = "igp" | "egp" | "incomplete"
 
 /** The path attributes of an UPDATE (RFC 4271 §5). */
-export interface PathAttributes extends Communities {
+export interface PathAttributes extends BgpCommunities {
   readonly origin?: BgpOrigin
   readonly asPath?: AsPath
   readonly nextHop?: Ip
@@ -33,12 +33,12 @@ export interface PathAttributes extends Communities {
   readonly localPref?: number
   readonly atomicAggregate?: true
   readonly aggregator?: AggregatorAttribute
-  readonly mpReach?: MpReach
-  readonly mpUnreach?: MpUnreach
+  readonly mpReach?: MpReachNlriAttribute
+  readonly mpUnreach?: MpUnreachNlriAttribute
   /** The AS4_PATH attribute. It is used only with a peer that does not support 4-octet AS numbers (RFC 6793). */
   readonly as4Path?: AsPath
   /** The attributes that this codec does not recognize, with their raw values. */
-  readonly unknown?: readonly UnknownAttribute[]
+  readonly unknown?: readonly UnknownPathAttribute[]
 }
 
 export interface AggregatorAttribute {
@@ -46,7 +46,7 @@ export interface AggregatorAttribute {
   readonly identifier: Ip
 }
 
-export interface UnknownAttribute {
+export interface UnknownPathAttribute {
   readonly flags: number
   readonly code: number
   readonly value: Uint8Array
@@ -64,7 +64,7 @@ export const PARTIAL_ATTRIBUTE_FLAG = 0x20
 export const EXTENDED_LENGTH_FLAG = 0x10
 
 /** The codec of one attribute, and the handling of a malformed value (RFC 7606 §7). */
-export interface AttributeCodec<T> {
+export interface PathAttributeCodec<T> {
   readonly code: number
   readonly flags: number
   /** How a malformed value is handled. `reset` ends the session, because the NLRI cannot be located (RFC 7606 §7.11). */
@@ -77,8 +77,8 @@ export interface AttributeCodec<T> {
 
 type Known = Required<Omit<PathAttributes, "unknown">>
 
-/** The supported attributes. `decodeAttributes` handles flags, duplicates and unknown codes for all of them. */
-export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Known[K]> } = {
+/** The supported attributes. `decodePathAttributes` handles flags, duplicates and unknown codes for all of them. */
+export const pathAttributeCodecs: { readonly [K in keyof Known]: PathAttributeCodec<Known[K]> } = {
   origin: {
     code: 1,
     flags: TRANSITIVE_ATTRIBUTE_FLAG,
@@ -156,7 +156,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 14,
     flags: OPTIONAL_ATTRIBUTE_FLAG,
     malformed: "reset",
-    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMultiprotocolFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpReach,
     decode: decodeMpReach,
   },
@@ -164,7 +164,7 @@ export const attributeCodecs: { readonly [K in keyof Known]: AttributeCodec<Know
     code: 15,
     flags: OPTIONAL_ATTRIBUTE_FLAG,
     malformed: "reset",
-    isSupported: (bytes) => decodeMpFamily(bytes) !== undefined || bytes.length < 3,
+    isSupported: (bytes) => decodeMultiprotocolFamily(bytes) !== undefined || bytes.length < 3,
     encode: encodeMpUnreach,
     decode: decodeMpUnreach,
   },
@@ -209,9 +209,9 @@ function decodeIpv4(bytes: Uint8Array): Result<Ip, string> {
  * Encodes attributes in ascending order of type code (RFC 4271 §4.3), with MP_REACH_NLRI and MP_UNREACH_NLRI first (RFC 7606
  * §5.1). A value of more than 255 octets uses the Extended Length flag.
  */
-export function encodeAttributes(attributes: PathAttributes, context: AttributeEncodingOptions): Uint8Array {
+export function encodePathAttributes(attributes: PathAttributes, context: AttributeEncodingOptions): Uint8Array {
   const parts: { readonly code: number; readonly bytes: Uint8Array }[] = []
-  const add = <T>(codec: AttributeCodec<T>, value: T | undefined): void => {
+  const add = <T>(codec: PathAttributeCodec<T>, value: T | undefined): void => {
     if (value !== undefined) {
       parts.push({
         code: codec.code,
@@ -219,8 +219,8 @@ export function encodeAttributes(attributes: PathAttributes, context: AttributeE
       })
     }
   }
-  for (const name of Object.keys(attributeCodecs) as (keyof Known)[]) {
-    add(attributeCodecs[name] as AttributeCodec<unknown>, attributes[name])
+  for (const name of Object.keys(pathAttributeCodecs) as (keyof Known)[]) {
+    add(pathAttributeCodecs[name] as PathAttributeCodec<unknown>, attributes[name])
   }
   for (const { flags, code, value } of attributes.unknown ?? []) {
     parts.push({ code, bytes: prependAttributeHeader(flags, code, value) })

@@ -4,7 +4,7 @@ import type { BgpOrigin } from "./attributes.ts"
 import type { ReceivedRoute } from "./rib-in.ts"
 
 /** A route and the session on which it was received. */
-export interface PathCandidate {
+export interface BestPathCandidate {
   readonly route: ReceivedRoute
   /** Name of the peer. */
   readonly peer: string
@@ -17,7 +17,7 @@ export interface PathCandidate {
  * path, lowest origin, lowest MED per neighboring AS, eBGP before iBGP. IGP cost is ignored, and router IDs only order
  * the result.
  */
-export function selectBestPaths(candidates: readonly PathCandidate[]): readonly PathCandidate[] {
+export function selectBestPaths(candidates: readonly BestPathCandidate[]): readonly BestPathCandidate[] {
   let remaining = filterLowest(candidates, ({ route }) => -route.localPref)
   remaining = filterLowest(remaining, ({ route }) => countAsPathLength(route.asPath))
   remaining = filterLowest(remaining, ({ route }) => originRank[route.origin])
@@ -35,15 +35,15 @@ export function selectBestPaths(candidates: readonly PathCandidate[]): readonly 
 const originRank: Readonly<Record<BgpOrigin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
 /** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
-function getNeighbourAs({ route: { asPath } }: PathCandidate): number | undefined {
+function getNeighbourAs({ route: { asPath } }: BestPathCandidate): number | undefined {
   const [first] = asPath.filter(({ type }) => type === "sequence" || type === "set")
   return first?.type === "sequence" ? first.asns[0] : undefined
 }
 
 function filterLowest(
-  candidates: readonly PathCandidate[],
-  cost: (candidate: PathCandidate) => number,
-): readonly PathCandidate[] {
+  candidates: readonly BestPathCandidate[],
+  cost: (candidate: BestPathCandidate) => number,
+): readonly BestPathCandidate[] {
   const minCost = Math.min(...candidates.map(cost))
   return candidates.filter((candidate) => cost(candidate) === minCost)
 }

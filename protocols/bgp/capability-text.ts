@@ -1,4 +1,4 @@
-import { type Capability, getCapabilityCode } from "./capability.ts"
+import { type BgpCapability, getCapabilityCode } from "./capability.ts"
 import { type AfiSafi, afiSafiToFamily } from "./family.ts"
 import { afi, capabilityNames } from "./iana.ts"
 
@@ -6,14 +6,14 @@ import { afi, capabilityNames } from "./iana.ts"
  * Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or
  * number.
  */
-export function describeCapability(capability: Capability): string {
+export function describeCapability(capability: BgpCapability): string {
   const code = getCapabilityCode(capability)
   const name = capabilityNames[code] ?? `capability ${code}`
   const details = describeValue(capability)
   return details === "" ? name : `${name}: ${details}`
 }
 
-function describeValue(capability: Capability): string {
+function describeValue(capability: BgpCapability): string {
   switch (capability.kind) {
     case "multiprotocol":
       return describeFamily(capability)

@@ -3,7 +3,7 @@ import { capabilityCode } from "./iana.ts"
 import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts"
 
 /** A BGP capability (RFC 5492 §4). An unknown one keeps its raw value. */
-export type Capability =
+export type BgpCapability =
   /** Multiprotocol Extensions for one address family (RFC 4760 §8). */
   | ({ readonly kind: "multiprotocol" } & AfiSafi)
   /** Route Refresh (RFC 2918). */
@@ -34,7 +34,7 @@ const restartFlag = 0x8000
 const notificationFlag = 0x4000
 const forwardingFlag = 0x80
 
-const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = {
+const codes: Readonly<Record<Exclude<BgpCapability["kind"], "unknown">, number>> = {
   multiprotocol: capabilityCode.multiprotocol,
   "route-refresh": capabilityCode.routeRefresh,
   "extended-next-hop": capabilityCode.extendedNextHop,
@@ -45,16 +45,16 @@ const codes: Readonly<Record<Exclude<Capability["kind"], "unknown">, number>> = 
 }
 
 /** Returns the code that IANA has assigned to a capability. */
-export const getCapabilityCode = (capability: Capability): number =>
+export const getCapabilityCode = (capability: BgpCapability): number =>
   capability.kind === "unknown" ? capability.code : codes[capability.kind]
 
 /** Encodes a capability as code, length and value (RFC 5492 §4). */
-export function encodeCapability(capability: Capability): Uint8Array {
+export function encodeCapability(capability: BgpCapability): Uint8Array {
   const value = encodeValue(capability)
   return concatBytes([Uint8Array.of(getCapabilityCode(capability), value.length), value])
 }
 
-function encodeValue(capability: Capability): Uint8Array {
+function encodeValue(capability: BgpCapability): Uint8Array {
   switch (capability.kind) {
     case "multiprotocol":
       return concatBytes([encodeUint16(capability.afi), Uint8Array.of(0, capability.safi)])
@@ -92,7 +92,7 @@ function encodeGracefulRestart({
 }
 
 /** Decodes the value of a capability. Returns an error message if its length is invalid. */
-export function decodeCapability(code: number, value: Uint8Array): Capability | string {
+export function decodeCapability(code: number, value: Uint8Array): BgpCapability | string {
   const view = toDataView(value)
   const lengthError = `capability ${code} has the invalid length ${value.length}`
   switch (code) {

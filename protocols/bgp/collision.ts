@@ -2,7 +2,7 @@ import { ipToNumber } from "../ip.ts"
 import type { BgpSession, BgpFsmState } from "./session.ts"
 
 /** Which of two connections to a peer to keep. It is `both` while that cannot be decided. */
-export type CollisionResolution = "both" | "first" | "second"
+export type BgpCollisionResolution = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
@@ -11,7 +11,11 @@ const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
  * Otherwise, once both OPENs are accepted, the connection opened by the side with the higher BGP identifier wins. On a tie, the
  * higher AS number decides (RFC 6286 §2.3). If `isFirstInbound` is true, the peer also opened `first` and has abandoned it.
  */
-export function resolveCollision(first: BgpSession, second: BgpSession, isFirstInbound: boolean): CollisionResolution {
+export function resolveBgpConnectionCollision(
+  first: BgpSession,
+  second: BgpSession,
+  isFirstInbound: boolean,
+): BgpCollisionResolution {
   if (first.state === "established") return "first"
   if (unconnected.has(first.state) || isFirstInbound || second.state === "established") return "second"
   if (second.state !== "open-confirm" || first.state === "open-sent") return "both"

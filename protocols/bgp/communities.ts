@@ -6,7 +6,7 @@ import { concatBytes, encodeUint16, encodeUint32, toDataView } from "./writer.ts
 export type LargeCommunity = readonly [globalAdministrator: number, data1: number, data2: number]
 
 /** The communities of a route, by attribute. Each list is sorted and has no duplicates. */
-export interface Communities {
+export interface BgpCommunities {
   /** Standard communities (RFC 1997). */
   readonly communities?: readonly number[]
   /** Extended communities (RFC 4360), each as eight octets in hexadecimal. */
@@ -18,7 +18,7 @@ export interface Communities {
  * Parses standard (`65000:1`, RFC 1997), large (`65000:1:2`, RFC 8092) and extended communities (`rt:65000:1` and `ro:65000:1`
  * for route target and route origin, RFC 4360 §4, §5, RFC 5668).
  */
-export function parseCommunities(texts: readonly string[]): Result<Communities, string> {
+export function parseCommunities(texts: readonly string[]): Result<BgpCommunities, string> {
   const classic = new Set<number>()
   const extended = new Set<string>()
   const large = new Map<string, LargeCommunity>()
@@ -36,7 +36,7 @@ export function parseCommunities(texts: readonly string[]): Result<Communities, 
     else return rejectCommunity(text)
   }
   return ok(
-    omitUndefined<Communities>({
+    omitUndefined<BgpCommunities>({
       communities: classic.size === 0 ? undefined : sortCommunities([...classic]),
       extendedCommunities: extended.size === 0 ? undefined : [...extended].sort(),
       largeCommunities: large.size === 0 ? undefined : sortLargeCommunities([...large.values()]),

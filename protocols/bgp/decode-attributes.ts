@@ -2,14 +2,14 @@ import { ok, type Result } from "../../common/result.ts"
 import { mergeAs4Path } from "./as-path.ts"
 import {
   type AttributeEncodingOptions,
-  attributeCodecs,
+  pathAttributeCodecs,
   EXTENDED_LENGTH_FLAG,
   OPTIONAL_ATTRIBUTE_FLAG,
   PARTIAL_ATTRIBUTE_FLAG,
   type PathAttributes,
-  type AttributeCodec,
+  type PathAttributeCodec,
   TRANSITIVE_ATTRIBUTE_FLAG,
-  type UnknownAttribute,
+  type UnknownPathAttribute,
 } from "./attributes.ts"
 import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
@@ -35,9 +35,9 @@ interface Raw {
   readonly whole: Uint8Array
 }
 
-type Name = keyof typeof attributeCodecs
+type Name = keyof typeof pathAttributeCodecs
 const byCode: ReadonlyMap<number, Name> = new Map(
-  (Object.keys(attributeCodecs) as Name[]).map((name) => [attributeCodecs[name].code, name]),
+  (Object.keys(pathAttributeCodecs) as Name[]).map((name) => [pathAttributeCodecs[name].code, name]),
 )
 
 /**
@@ -49,12 +49,12 @@ const onceOnly: ReadonlySet<number> = new Set([14, 15])
  * Decodes the path attributes of an UPDATE. Fails only for errors that must reset the session. Other errors are returned
  * together with the decoded attributes.
  */
-export function decodeAttributes(
+export function decodePathAttributes(
   bytes: Uint8Array,
   context: AttributeEncodingOptions,
 ): Result<Decoded, BgpProtocolError> {
   const found: Record<string, unknown> = {}
-  const unknown: UnknownAttribute[] = []
+  const unknown: UnknownPathAttribute[] = []
   const errors: PathAttributeError[] = []
   const seen = new Set<number>()
   for (const raw of splitAttributes(bytes, errors)) {
@@ -65,13 +65,13 @@ export function decodeAttributes(
     }
     seen.add(raw.code)
     const name = byCode.get(raw.code)
-    if (name === undefined || attributeCodecs[name].isSupported?.(raw.value) === false) {
+    if (name === undefined || pathAttributeCodecs[name].isSupported?.(raw.value) === false) {
       // An unrecognized well-known attribute resets the session (RFC 4271 §6.3). RFC 7606 does not change that.
       if ((raw.flags & OPTIONAL_ATTRIBUTE_FLAG) === 0) return rejectUnrecognized(raw)
       unknown.push({ flags: raw.flags, code: raw.code, value: raw.value.slice() })
       continue
     }
-    const codec = attributeCodecs[name] as AttributeCodec<unknown>
+    const codec = pathAttributeCodecs[name] as PathAttributeCodec<unknown>
     const hasWrongFlags = ((raw.flags ^ codec.flags) & (OPTIONAL_ATTRIBUTE_FLAG | TRANSITIVE_ATTRIBUTE_FLAG)) !== 0
     const value = codec.decode(raw.value, context)
     if (!value.ok && codec.malformed === "reset") return rejectMalformed(raw, value.error)

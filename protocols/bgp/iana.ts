@@ -78,7 +78,7 @@ export const ceaseSubcode = {
 } as const
 
 /** The names of NOTIFICATION codes and subcodes. Subcode 0 means unspecific. */
-export const notificationNames: Readonly<
+export const bgpNotificationCodeNames: Readonly<
   Record<number, { readonly name: string; readonly subcodes: Readonly<Record<number, string>> }>
 > = {
   1: {

@@ -8,9 +8,9 @@ import {
   getOpenAsn,
   findCapability,
   expectsEndOfRib,
-  type CapabilityOffer,
+  type OfferedBgpCapabilities,
   type BgpOpenMessage,
-  defaultCapabilityOffer,
+  defaultOfferedBgpCapabilities,
   supportsFourOctetAs,
 } from "./open.ts"
 import { encodeUint16 } from "./writer.ts"
@@ -54,11 +54,11 @@ export interface LocalOpenParameters {
   readonly holdSeconds: number
   readonly identifier: Ip | undefined
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
-  readonly offer?: CapabilityOffer
+  readonly offer?: OfferedBgpCapabilities
 }
 
 /** Validates the peer's OPEN and negotiates the session parameters (RFC 4271 §6.2, RFC 6793 §4.1, RFC 6286 §2.2). */
-export function acceptOpen(
+export function validateOpenAndNegotiate(
   open: BgpOpenMessage,
   local: LocalOpenParameters,
 ): Result<NegotiatedBgpParameters, BgpProtocolError> {
@@ -81,7 +81,7 @@ export function acceptOpen(
     peerASN: asn,
     holdSeconds: Math.min(local.holdSeconds, open.holdSeconds),
     fourOctet: supportsFourOctetAs(open),
-    ...negotiateCapabilities(open, local.offer ?? defaultCapabilityOffer),
+    ...negotiateCapabilities(open, local.offer ?? defaultOfferedBgpCapabilities),
     endOfRib: expectsEndOfRib(open),
     peerIdentifier: open.identifier,
   })
@@ -90,7 +90,7 @@ export function acceptOpen(
 /** Returns the capabilities that both sides advertised (RFC 5492 §3). */
 function negotiateCapabilities(
   open: BgpOpenMessage,
-  offer: CapabilityOffer,
+  offer: OfferedBgpCapabilities,
 ): Pick<NegotiatedBgpParameters, NegotiatedField> {
   const remote = listFamilies(open)
   const restart = findCapability(open, "graceful-restart")

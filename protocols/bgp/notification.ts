@@ -1,5 +1,5 @@
 import { err } from "../../common/result.ts"
-import { ceaseSubcode, bgpErrorCode, notificationNames } from "./iana.ts"
+import { ceaseSubcode, bgpErrorCode, bgpNotificationCodeNames } from "./iana.ts"
 
 /** A NOTIFICATION message (RFC 4271 §4.5). */
 export interface BgpNotification {
@@ -44,7 +44,7 @@ const communicationLimit = 255
  * Builds a Cease, with a shutdown communication if the subcode allows one (RFC 9003). Truncates long text at a
  * character boundary.
  */
-export function createCease(subcode: number, communication?: string): BgpNotification {
+export function createCeaseNotification(subcode: number, communication?: string): BgpNotification {
   if (communication === undefined || !carriesText(subcode)) return createNotification(bgpErrorCode.cease, subcode)
   const text = new Uint8Array(communicationLimit)
   const { written } = new TextEncoder().encodeInto(communication, text)
@@ -55,7 +55,7 @@ export function createCease(subcode: number, communication?: string): BgpNotific
 }
 
 /** Wraps a NOTIFICATION in a Hard Reset, which also ends graceful restart (RFC 8538 §3.1). */
-export const toHardReset = ({ code, subcode, data }: BgpNotification): BgpNotification =>
+export const wrapInHardResetNotification = ({ code, subcode, data }: BgpNotification): BgpNotification =>
   createNotification(bgpErrorCode.cease, ceaseSubcode.hardReset, Uint8Array.of(code, subcode, ...data))
 
 const carriesText = (subcode: number): boolean =>
@@ -66,7 +66,7 @@ const carriesText = (subcode: number): boolean =>
  * numbers.
  */
 export function describeNotification({ code, subcode, data }: Omit<BgpNotification, "kind">): string {
-  const known = notificationNames[code]
+  const known = bgpNotificationCodeNames[code]
   if (known === undefined) return `unknown error code ${code}, subcode ${subcode}`
   if (subcode === 0) return known.name
   const name = `${known.name}/${known.subcodes[subcode] ?? `unknown subcode ${subcode}`}`

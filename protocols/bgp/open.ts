@@ -1,6 +1,6 @@
 import { type IpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { type Capability, encodeCapability, decodeCapability } from "./capability.ts"
+import { type BgpCapability, encodeCapability, decodeCapability } from "./capability.ts"
 import { afiSafiByFamily, bgpFamilies } from "./family.ts"
 import { afi, asTrans, bgpErrorCode, headerErrorSubcode, openErrorSubcode } from "./iana.ts"
 import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./notification.ts"
@@ -14,11 +14,11 @@ export interface BgpOpenMessage {
   readonly myAs: number
   readonly holdSeconds: number
   readonly identifier: Ip
-  readonly capabilities: readonly Capability[]
+  readonly capabilities: readonly BgpCapability[]
 }
 
 /** The capabilities to advertise, in addition to 4-octet AS numbers. */
-export interface CapabilityOffer {
+export interface OfferedBgpCapabilities {
   readonly families: readonly IpFamily[]
   /** Offers IPv4 routes with an IPv6 next hop (RFC 8950). */
   readonly extendedNextHop?: boolean
@@ -41,16 +41,19 @@ export interface OfferedGracefulRestart {
 }
 
 /** The default capabilities. They produce the same OPEN as MetalLB's native speaker sends. */
-export const defaultCapabilityOffer: CapabilityOffer = { families: bgpFamilies }
+export const defaultOfferedBgpCapabilities: OfferedBgpCapabilities = { families: bgpFamilies }
 
 export function buildOpenMessage(
   asn: number,
   holdSeconds: number,
   identifier: Ip,
-  offer = defaultCapabilityOffer,
+  offer = defaultOfferedBgpCapabilities,
 ): BgpOpenMessage {
   const { families, extendedNextHop, routeRefresh, extendedMessage, gracefulRestart } = offer
-  const capabilities: Capability[] = families.map((family) => ({ kind: "multiprotocol", ...afiSafiByFamily[family] }))
+  const capabilities: BgpCapability[] = families.map((family) => ({
+    kind: "multiprotocol",
+    ...afiSafiByFamily[family],
+  }))
   if (extendedNextHop) {
     capabilities.push({ kind: "extended-next-hop", encodings: [{ ...afiSafiByFamily.ipv4, nextHopAfi: afi.ipv6 }] })
   }
@@ -73,11 +76,11 @@ export const supportsFourOctetAs = (open: BgpOpenMessage): boolean => findFourOc
 
 const findFourOctetAs = (open: BgpOpenMessage): number | undefined => findCapability(open, "four-octet-as")?.asn
 
-export function findCapability<K extends Capability["kind"]>(
+export function findCapability<K extends BgpCapability["kind"]>(
   { capabilities }: BgpOpenMessage,
   kind: K,
-): Extract<Capability, { kind: K }> | undefined {
-  return capabilities.find((capability): capability is Extract<Capability, { kind: K }> => capability.kind === kind)
+): Extract<BgpCapability, { kind: K }> | undefined {
+  return capabilities.find((capability): capability is Extract<BgpCapability, { kind: K }> => capability.kind === kind)
 }
 
 /** Returns true if the peer advertises multiprotocol or graceful restart, and so understands End-of-RIB (RFC 4724 §2). */
@@ -103,7 +106,7 @@ export function encodeOpenBody(open: BgpOpenMessage): Uint8Array {
 
 const capabilitiesParameter = 2
 
-/** Decodes an OPEN and checks its syntax and version. `acceptOpen` checks the values. */
+/** Decodes an OPEN and checks its syntax and version. `validateOpenAndNegotiate` checks the values. */
 export function decodeOpenBody(body: Uint8Array): Result<BgpOpenMessage, BgpProtocolError> {
   if (body.length < 10) return rejectLength(body.length + 19)
   const view = toDataView(body)
@@ -139,7 +142,7 @@ const rejectLength = (length: number): BgpErrorResult =>
   )
 
 /** Decodes optional parameters in the standard (RFC 4271 §4.2) or extended format (RFC 9072). */
-function decodeParameters(body: Uint8Array): Result<readonly Capability[], BgpProtocolError> {
+function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], BgpProtocolError> {
   const isExtended = body[9] === 255 && body[10] === 255 && body.length >= 13
   const start = isExtended ? 13 : 10
   const declared = isExtended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
@@ -148,7 +151,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], BgpPr
     return rejectParameter(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
   }
   const header = isExtended ? 3 : 2
-  const capabilities: Capability[] = []
+  const capabilities: BgpCapability[] = []
   let at = 0
   while (at < parameters.length) {
     if (parameters.length - at < header) return rejectParameter("optional parameter without a length")
@@ -170,7 +173,7 @@ function decodeParameters(body: Uint8Array): Result<readonly Capability[], BgpPr
 /** Builds the error for a malformed optional parameter in an OPEN message. Its subcode is 0 (RFC 4271 §6.2). */
 const rejectParameter = (reason: string): BgpErrorResult => toBgpErrorResult(bgpErrorCode.open, 0, reason)
 
-function decodeCapabilities(bytes: Uint8Array, into: Capability[]): string | undefined {
+function decodeCapabilities(bytes: Uint8Array, into: BgpCapability[]): string | undefined {
   let at = 0
   while (at < bytes.length) {
     const code = bytes[at] ?? 0

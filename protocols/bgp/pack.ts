@@ -2,13 +2,13 @@ import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import {
   type AttributeEncodingOptions,
-  encodeAttributes,
+  encodePathAttributes,
   OPTIONAL_ATTRIBUTE_FLAG,
   type PathAttributes,
   prependAttributeHeader,
 } from "./attributes.ts"
 import { bgpMessageType } from "./iana.ts"
-import { type MpNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
+import { type MultiprotocolNextHop, encodeMpReachHeader, encodeMpUnreachHeader } from "./mp-nlri.ts"
 import { encodeNlri, getNlriLength, writeNlri } from "./nlri.ts"
 import { bgpHeaderLength, maxBgpMessageLength, writeBgpHeader } from "./packet.ts"
 import { concatBytes, toDataView } from "./writer.ts"
@@ -21,7 +21,7 @@ export interface PrefixesWithAttributes {
    * The next hop and address family for the MP_REACH_NLRI attribute (RFC 4760). If absent, the prefixes are sent in the UPDATE's
    * NLRI field.
    */
-  readonly mp?: MpNextHop & { readonly family: IpFamily }
+  readonly mp?: MultiprotocolNextHop & { readonly family: IpFamily }
   readonly prefixes: readonly Prefix[]
 }
 
@@ -32,13 +32,13 @@ export interface EncodedBgpUpdate {
 }
 
 /** Lazily packs prefixes into as few UPDATEs as possible. `limit` is the maximum message size in octets. */
-export function* packUpdates(
+export function* packPrefixesIntoBgpUpdates(
   groups: Iterable<PrefixesWithAttributes>,
   context: AttributeEncodingOptions,
   limit = maxBgpMessageLength,
 ): Generator<EncodedBgpUpdate> {
   for (const { attributes, mp, prefixes: all } of groups) {
-    const common = encodeAttributes(attributes, context)
+    const common = encodePathAttributes(attributes, context)
     if (mp === undefined) {
       const start = bgpHeaderLength + 2 + 2 + common.length
       for (const { prefixes, size } of splitIntoChunks(all, limit - start)) {
@@ -66,7 +66,7 @@ export function* packUpdates(
 }
 
 /** Packs withdrawals: IPv4 prefixes into the Withdrawn Routes field, IPv6 ones into MP_UNREACH_NLRI. */
-export function* packWithdrawals(
+export function* packWithdrawalsIntoBgpUpdates(
   withdrawn: readonly Prefix[],
   limit = maxBgpMessageLength,
 ): Generator<EncodedBgpUpdate> {
@@ -113,7 +113,7 @@ function buildAttributesOnlyUpdate(attributes: readonly Uint8Array[]): Uint8Arra
  * Returns the maximum size of the path attributes in an UPDATE of `limit` octets. It leaves room for one IPv6 prefix with a
  * global and a link-local next hop.
  */
-export const getMaxAttributesLength = (limit = maxBgpMessageLength): number =>
+export const getMaxPathAttributesLength = (limit = maxBgpMessageLength): number =>
   limit - bgpHeaderLength - 4 - attributeHeader - 37 - 17
 
 function* splitIntoChunks(

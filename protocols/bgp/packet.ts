@@ -13,12 +13,12 @@ import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
  * +------------------------------------------------------------+-------+------+-- - -
  */
 
-export interface Keepalive {
+export interface BgpKeepaliveMessage {
   readonly kind: "keepalive"
 }
 
 /** A ROUTE-REFRESH message (RFC 2918, RFC 7313). */
-export interface RouteRefresh {
+export interface BgpRouteRefreshMessage {
   readonly kind: "route-refresh"
   readonly afi: number
   readonly subtype: number
@@ -26,9 +26,19 @@ export interface RouteRefresh {
 }
 
 /** An outgoing BGP message. */
-export type OutgoingBgpMessage = BgpOpenMessage | BgpUpdateMessage | BgpNotification | Keepalive | RouteRefresh
+export type OutgoingBgpMessage =
+  | BgpOpenMessage
+  | BgpUpdateMessage
+  | BgpNotification
+  | BgpKeepaliveMessage
+  | BgpRouteRefreshMessage
 /** An incoming BGP message. An UPDATE can carry recoverable errors. */
-export type ReceivedBgpMessage = BgpOpenMessage | ReceivedBgpUpdate | BgpNotification | Keepalive | RouteRefresh
+export type ReceivedBgpMessage =
+  | BgpOpenMessage
+  | ReceivedBgpUpdate
+  | BgpNotification
+  | BgpKeepaliveMessage
+  | BgpRouteRefreshMessage
 
 /** The length of the message header in octets (RFC 4271 §4.1). */
 export const bgpHeaderLength = 19

@@ -1,12 +1,17 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily } from "../ip.ts"
 import { type Prefix, parsePrefix } from "../prefix.ts"
-import { type AttributeEncodingOptions, encodeAttributes, type PathAttributes } from "./attributes.ts"
-import { type Communities, parseCommunities } from "./communities.ts"
-import type { MpNextHop } from "./mp-nlri.ts"
+import { type AttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
+import { type BgpCommunities, parseCommunities } from "./communities.ts"
+import type { MultiprotocolNextHop } from "./mp-nlri.ts"
 import { parseCanonicalIpv4Prefix } from "./nlri.ts"
 import { diffRouteGroups } from "./rib-change.ts"
-import { getMaxAttributesLength, packUpdates, packWithdrawals, type PrefixesWithAttributes } from "./pack.ts"
+import {
+  getMaxPathAttributesLength,
+  packPrefixesIntoBgpUpdates,
+  packWithdrawalsIntoBgpUpdates,
+  type PrefixesWithAttributes,
+} from "./pack.ts"
 
 /** Routes to advertise with the same attributes. Prefixes are canonical CIDRs; communities are as in `parseCommunities`. */
 export interface OutgoingRouteGroup extends OutAttributes {
@@ -25,7 +30,7 @@ interface OutAttributes {
 export type SentRoutes = ReadonlyMap<string, string>
 
 /** The parameters of a BGP session that are needed to build UPDATE messages for its peer. */
-export interface RibOutContext extends AttributeEncodingOptions {
+export interface OutgoingUpdateParameters extends AttributeEncodingOptions {
   readonly myASN: number
   readonly peerASN: number
   readonly nextHops: Readonly<Record<IpFamily, NextHop>>
@@ -38,11 +43,11 @@ export interface RibOutContext extends AttributeEncodingOptions {
  * the family is not enabled for this peer, so its routes are omitted without a warning.
  */
 export type NextHop =
-  | ({ readonly kind: "reachable" } & MpNextHop)
+  | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
   | { readonly kind: "unreachable"; readonly reasons: string }
   | { readonly kind: "unwanted" }
 
-export interface RibOutDiff {
+export interface AdjRibOutDiff {
   /** The new or changed routes to announce, grouped by path attributes. */
   readonly announce: readonly KeyedGroup[]
   readonly withdraw: readonly Prefix[]
@@ -83,7 +88,7 @@ export interface UnadvertisableRoute {
 }
 
 /** An encoded UPDATE message, with the prefixes that it announces or withdraws. */
-export interface RibOutUpdate {
+export interface OutgoingBgpUpdate {
   readonly bytes: Uint8Array
   /** A string that identifies the path attributes with which the prefixes are announced. Absent if the UPDATE withdraws them. */
   readonly key?: string
@@ -97,9 +102,9 @@ export interface RibOutUpdate {
 export function diffRibOut(
   groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
-  context: RibOutContext,
+  context: OutgoingUpdateParameters,
   baseline?: RibOutSnapshot,
-): RibOutDiff {
+): AdjRibOutDiff {
   const quick = baseline === undefined ? undefined : diffFromBaseline(baseline, groups, sent, context)
   return quick ?? diffAllRoutes(groups, sent, context)
 }
@@ -108,8 +113,8 @@ function diffFromBaseline(
   { groups: before, wanted }: RibOutSnapshot,
   groups: readonly OutgoingRouteGroup[],
   sent: SentRoutes,
-  context: RibOutContext,
-): RibOutDiff | undefined {
+  context: OutgoingUpdateParameters,
+): AdjRibOutDiff | undefined {
   // If fewer than half of the previous prefixes remain, it is cheaper to compare all routes than to process each change.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
@@ -133,7 +138,11 @@ function diffFromBaseline(
   return omitUndefined({ ...part, wanted: total, baseline: part.baseline && { groups, wanted: total } })
 }
 
-function diffAllRoutes(groups: readonly OutgoingRouteGroup[], sent: SentRoutes, context: RibOutContext): RibOutDiff {
+function diffAllRoutes(
+  groups: readonly OutgoingRouteGroup[],
+  sent: SentRoutes,
+  context: OutgoingUpdateParameters,
+): AdjRibOutDiff {
   const wanted = indexWantedRoutes(groups)
   const byKeyed = new Map<Keyed, Map<IpFamily, Group | Omission>>()
   /** Prefixes that are not advertised. */
@@ -178,7 +187,7 @@ function getOrCreateGroup(
   groups: Map<Keyed, Map<IpFamily, Group | Omission>>,
   keyed: Keyed,
   { family }: Prefix,
-  context: RibOutContext,
+  context: OutgoingUpdateParameters,
 ): Group | Omission {
   let families = groups.get(keyed)
   if (families === undefined) groups.set(keyed, (families = new Map()))
@@ -201,11 +210,12 @@ function findWithdrawals(sent: SentRoutes, wanted: Wanted, omitted: ReadonlyMap<
  * Lazily builds the UPDATEs for a set of route changes. Announcements come before withdrawals, so that an address stays
  * reachable when an aggregate route replaces its own route. A changed route needs no withdrawal (RFC 4271 §3.1).
  */
-export function* buildBgpUpdates(diff: RibOutDiff, context: RibOutContext): Generator<RibOutUpdate> {
+export function* buildBgpUpdates(diff: AdjRibOutDiff, context: OutgoingUpdateParameters): Generator<OutgoingBgpUpdate> {
   for (const group of diff.announce) {
-    for (const packed of packUpdates([group], context, context.limit)) yield { ...packed, key: group.key }
+    for (const packed of packPrefixesIntoBgpUpdates([group], context, context.limit))
+      yield { ...packed, key: group.key }
   }
-  yield* packWithdrawals(diff.withdraw, context.limit)
+  yield* packWithdrawalsIntoBgpUpdates(diff.withdraw, context.limit)
 }
 
 /** Route attributes with a string key that identifies them. Equal attributes have equal keys. */
@@ -285,7 +295,7 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
  * Creates an empty route group for routes with these path attributes. If such routes cannot be advertised, returns the reason
  * instead.
  */
-function createGroup(route: Keyed, family: IpFamily, context: RibOutContext): Group | Omission {
+function createGroup(route: Keyed, family: IpFamily, context: OutgoingUpdateParameters): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
   if (hop.kind === "unreachable") return { reasons: hop.reasons }
@@ -294,7 +304,7 @@ function createGroup(route: Keyed, family: IpFamily, context: RibOutContext): Gr
   const usesNlriField = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
   const common = buildPathAttributes(route, communities.value, context)
   const attributes: PathAttributes = usesNlriField ? { ...common, nextHop: hop.nextHop } : common
-  if (encodeAttributes(attributes, context).length > getMaxAttributesLength(context.limit)) {
+  if (encodePathAttributes(attributes, context).length > getMaxPathAttributesLength(context.limit)) {
     return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
@@ -308,8 +318,8 @@ function createGroup(route: Keyed, family: IpFamily, context: RibOutContext): Gr
  */
 function buildPathAttributes(
   { localPref, med, prepend = 0 }: OutAttributes,
-  communities: Communities,
-  { myASN, peerASN, fourOctet }: RibOutContext,
+  communities: BgpCommunities,
+  { myASN, peerASN, fourOctet }: OutgoingUpdateParameters,
 ): PathAttributes {
   const isInternal = myASN === peerASN
   const asns = Array.from({ length: 1 + Math.min(prepend, prependLimit) }, () => myASN)

@@ -24,7 +24,7 @@ export function groupSentAndPendingRoutes(
       byKey.set(key, (group = { ...attributes, communities, sent: [], waiting: [] }))
     }
     const previous = sent.get(prefix)
-    ;(previous === key || previous === resendMarkerAttributeKey ? group.sent : group.waiting).push(prefix)
+    ;(previous === key || previous === routeNeedsResendMarker ? group.sent : group.waiting).push(prefix)
   }
   return [...byKey.values()]
 }
@@ -33,4 +33,4 @@ export function groupSentAndPendingRoutes(
  * A placeholder for the path attributes with which a route was sent. It is stored after a ROUTE-REFRESH. It differs from all real
  * attributes, so the route appears changed and is sent again.
  */
-export const resendMarkerAttributeKey = "?"
+export const routeNeedsResendMarker = "?"

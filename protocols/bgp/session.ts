@@ -2,12 +2,22 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 import { type IpFamily, getIpFamily, type Ip } from "../ip.ts"
 import { afiSafiToFamily } from "./family.ts"
 import { ceaseSubcode, bgpErrorCode, fsmErrorSubcode, routeRefreshSubtype } from "./iana.ts"
-import { acceptOpen, type NegotiatedBgpParameters, type ExpectedASN } from "./negotiation.ts"
-import { type BgpProtocolError, toHardReset, type BgpNotification, createNotification } from "./notification.ts"
-import { type CapabilityOffer, type BgpOpenMessage, buildOpenMessage, defaultCapabilityOffer } from "./open.ts"
-import type { OutgoingBgpMessage, RouteRefresh } from "./packet.ts"
+import { validateOpenAndNegotiate, type NegotiatedBgpParameters, type ExpectedASN } from "./negotiation.ts"
+import {
+  type BgpProtocolError,
+  wrapInHardResetNotification,
+  type BgpNotification,
+  createNotification,
+} from "./notification.ts"
+import {
+  type OfferedBgpCapabilities,
+  type BgpOpenMessage,
+  buildOpenMessage,
+  defaultOfferedBgpCapabilities,
+} from "./open.ts"
+import type { OutgoingBgpMessage, BgpRouteRefreshMessage } from "./packet.ts"
 import type { ReceivedBgpUpdate } from "./update.ts"
-import type { SessionDownReason } from "./down-reason.ts"
+import type { BgpSessionDownReason } from "./down-reason.ts"
 
 /*
  * The BGP finite state machine (RFC 4271 §8). It is pure: it takes events and returns effects.
@@ -40,7 +50,7 @@ export interface BgpSessionConfig {
   /** The BGP Identifier to use on an IPv6 connection if neither `routerId` nor an IPv4 address of the interface is available. */
   readonly fallbackId?: Ip
   /** The capabilities in our OPEN. Default: those of MetalLB's native speaker. */
-  readonly offer?: SessionCapabilityOffer
+  readonly offer?: ConfiguredBgpCapabilities
   /** If set, the session waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
   /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
@@ -51,7 +61,7 @@ export interface BgpSessionConfig {
  * The capabilities that a BGP session advertises in its OPEN. The Restart State bit is left out, because the state machine sets
  * it.
  */
-export type SessionCapabilityOffer = Omit<CapabilityOffer, "gracefulRestart"> & {
+export type ConfiguredBgpCapabilities = Omit<OfferedBgpCapabilities, "gracefulRestart"> & {
   readonly gracefulRestart?: { readonly seconds: number }
 }
 
@@ -62,7 +72,7 @@ export interface BgpSession {
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
   /**
-   * The number of connection attempts since the session last stayed established for `backoffResetUptimeMs` (ConnectRetryCounter).
+   * The number of connection attempts since the session last stayed established for `bgpUptimeToResetBackoffMs` (ConnectRetryCounter).
    */
   readonly failures: number
   /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
@@ -92,14 +102,14 @@ export type BgpFsmEvent =
   | { readonly kind: "keepalive" }
   /** An UPDATE was received. `update` has its content only if routes are imported from this peer. */
   | { readonly kind: "update"; readonly update?: ReceivedBgpUpdate }
-  | { readonly kind: "route-refresh"; readonly refresh: RouteRefresh }
+  | { readonly kind: "route-refresh"; readonly refresh: BgpRouteRefreshMessage }
   | { readonly kind: "notification"; readonly notification: BgpNotification }
   /** The received bytes could not be decoded. */
   | { readonly kind: "protocol-error"; readonly error: BgpProtocolError }
 
 /** Returns the capabilities for our OPEN on this connection. */
-function buildOffer({ config, wasEstablished }: BgpSession): CapabilityOffer {
-  const { gracefulRestart, ...offer } = config.offer ?? defaultCapabilityOffer
+function buildOffer({ config, wasEstablished }: BgpSession): OfferedBgpCapabilities {
+  const { gracefulRestart, ...offer } = config.offer ?? defaultOfferedBgpCapabilities
   if (gracefulRestart === undefined) return offer
   return { ...offer, gracefulRestart: { seconds: gracefulRestart.seconds, restarting: !wasEstablished } }
 }
@@ -123,7 +133,7 @@ export type BgpFsmEffect =
       readonly kind: "state-changed"
       readonly from: BgpFsmState
       readonly to: BgpFsmState
-      readonly reason?: SessionDownReason
+      readonly reason?: BgpSessionDownReason
     }
 
 type Step = readonly [BgpSession, readonly BgpFsmEffect[]]
@@ -138,7 +148,7 @@ type Table = { readonly [S in BgpFsmState]: { readonly [K in BgpFsmEvent["kind"]
 /** Timeout for the peer's OPEN. RFC 4271 suggests four minutes. */
 export const openMessageTimeoutMs = 10_000
 /** The reconnect backoff is reset after a session has been established this long. */
-export const backoffResetUptimeMs = 10_000
+export const bgpUptimeToResetBackoffMs = 10_000
 
 /** Creates a session in the Idle state. It stays there until a `start` event. */
 export const createBgpSession = (config: BgpSessionConfig): BgpSession => ({
@@ -206,7 +216,7 @@ const connected = {
     notifyAndClose(session, createNotification(error.code, error.subcode, error.data), error.reason, random),
   stop: (session, { notification }) => {
     if (notification === undefined) return stopWith(session, undefined, [])
-    const message = needsHardReset(session, notification) ? toHardReset(notification) : notification
+    const message = needsHardReset(session, notification) ? wrapInHardResetNotification(notification) : notification
     return stopWith(session, notification, [{ kind: "send", message }])
   },
 } satisfies Partial<Table["established"]>
@@ -258,7 +268,7 @@ const table: Table = {
     "tcp-closed": (session, { error }, random) =>
       closeAndRetry(session, "active", omitUndefined({ kind: "connection-lost", error }), random),
     open: (session, { open }, random) => {
-      const verdict = acceptOpen(open, {
+      const verdict = validateOpenAndNegotiate(open, {
         ...session.config,
         identifier: session.identifier,
         offer: buildOffer(session),
@@ -306,10 +316,10 @@ const table: Table = {
   },
 }
 
-const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: backoffResetUptimeMs }
+const stableTimer: BgpFsmEffect = { kind: "set-timer", timer: "stable", afterMs: bgpUptimeToResetBackoffMs }
 const sendKeepalive: BgpFsmEffect = { kind: "send", message: { kind: "keepalive" } }
 
-const buildStateChange = (from: BgpSession, to: BgpSession, reason?: SessionDownReason): BgpFsmEffect =>
+const buildStateChange = (from: BgpSession, to: BgpSession, reason?: BgpSessionDownReason): BgpFsmEffect =>
   omitUndefined({ kind: "state-changed", from: from.state, to: to.state, reason })
 
 function connect(session: BgpSession): Step {
@@ -325,7 +335,7 @@ function wait(session: BgpSession): Step {
 }
 
 /** Returns the actions that restart the hold and keepalive timers of a session that has won a connection collision. */
-export const restartSessionTimers = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
+export const buildBgpTimerRestartEffects = (session: BgpSession, random: number): readonly BgpFsmEffect[] => {
   if (session.state === "open-sent") return [{ kind: "set-timer", timer: "hold", afterMs: openMessageTimeoutMs }]
   const timers = [...restartHold(session), ...restartKeepalive(session, random)]
   return session.state === "established" ? [...timers, stableTimer] : timers
@@ -393,13 +403,13 @@ const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotifi
 
 /** Sends a NOTIFICATION and closes the connection. */
 function notifyAndClose(session: BgpSession, message: BgpNotification, detail: string, random: number): Step {
-  const reason: SessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
+  const reason: BgpSessionDownReason = { kind: "notification-sent", notification: message, reason: detail }
   const [next, effects] = closeAndRetry(session, "idle", reason, random)
   return [next, [{ kind: "send", message }, ...effects]]
 }
 
 /** Closes the connection and starts the ConnectRetryTimer (RFC 4271 §8.2.2). */
-function closeAndRetry(session: BgpSession, state: BgpFsmState, reason: SessionDownReason, random: number): Step {
+function closeAndRetry(session: BgpSession, state: BgpFsmState, reason: BgpSessionDownReason, random: number): Step {
   const { config, isStarted, failures } = session
   const next: BgpSession = {
     config,
@@ -427,7 +437,7 @@ function stopWith(session: BgpSession, message: BgpNotification | undefined, fir
     failures: 0,
     wasEstablished: wasEverEstablished(session),
   }
-  const reason: SessionDownReason =
+  const reason: BgpSessionDownReason =
     message === undefined ? { kind: "restarting" } : { kind: "stopped", notification: message }
   return [next, [...first, { kind: "close" }, { kind: "cancel-timers" }, buildStateChange(session, next, reason)]]
 }

@@ -1,8 +1,8 @@
 import type { IpFamily } from "../ip.ts"
 import type { Prefix } from "../prefix.ts"
 import { ok, type Result } from "../../common/result.ts"
-import { type AttributeEncodingOptions, encodeAttributes, type PathAttributes } from "./attributes.ts"
-import { type PathAttributeError, decodeAttributes } from "./decode-attributes.ts"
+import { type AttributeEncodingOptions, encodePathAttributes, type PathAttributes } from "./attributes.ts"
+import { type PathAttributeError, decodePathAttributes } from "./decode-attributes.ts"
 import { bgpErrorCode, updateErrorSubcode } from "./iana.ts"
 import { decodeNlri, encodeNlri } from "./nlri.ts"
 import { type BgpProtocolError, toBgpErrorResult } from "./notification.ts"
@@ -33,7 +33,11 @@ export const buildEndOfRib = (family: IpFamily): BgpUpdateMessage => ({
 })
 
 /** Returns the announced and withdrawn prefixes of all families. */
-export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, nlri }: BgpUpdateMessage): {
+export function extractPrefixesFromBgpUpdate({
+  withdrawn,
+  attributes: { mpReach, mpUnreach },
+  nlri,
+}: BgpUpdateMessage): {
   readonly announced: readonly Prefix[]
   readonly withdrawn: readonly Prefix[]
 } {
@@ -43,10 +47,10 @@ export function extractRoutes({ withdrawn, attributes: { mpReach, mpUnreach }, n
   }
 }
 
-/** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packUpdates` does. */
+/** Encodes an UPDATE without the header. The caller must respect the message size limit, as `packPrefixesIntoBgpUpdates` does. */
 export function encodeUpdateBody(update: BgpUpdateMessage, context: AttributeEncodingOptions): Uint8Array {
   const withdrawn = encodeNlri(update.withdrawn)
-  const attributes = encodeAttributes(update.attributes, context)
+  const attributes = encodePathAttributes(update.attributes, context)
   return concatBytes([
     encodeUint16(withdrawn.length),
     withdrawn,
@@ -74,13 +78,13 @@ export function decodeUpdateBody(
   if (!withdrawn.ok) return withdrawn
   const nlri = decodeNlri(fields.nlri, "ipv4")
   if (!nlri.ok) return nlri
-  const decoded = decodeAttributes(fields.attributes, context)
+  const decoded = decodePathAttributes(fields.attributes, context)
   if (!decoded.ok) return decoded
   const { attributes } = decoded.value
   const update: BgpUpdateMessage = { kind: "update", withdrawn: withdrawn.value, attributes, nlri: nlri.value }
   const errors = [...decoded.value.errors, ...findMissingAttributes(update, decoded.value.errors)]
   if (errors.some(({ treatment }) => treatment === "withdraw")) {
-    const routes = extractRoutes(update)
+    const routes = extractPrefixesFromBgpUpdate(update)
     const all = [...routes.withdrawn, ...routes.announced]
     return ok({ kind: "update", withdrawn: all, attributes: {}, nlri: [], errors })
   }

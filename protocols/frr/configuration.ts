@@ -74,11 +74,11 @@ export interface FrrBfdProfile {
  * Returns the ID of a BGP neighbor. The names of its route maps and prefix lists start with this ID. Users refer to those names
  * in the `bgpextras` ConfigMap.
  */
-export const formatNeighbourId = (at: string, vrf: string | undefined): string =>
+export const formatFrrNeighborId = (at: string, vrf: string | undefined): string =>
   vrf === undefined ? at : `${at}-${vrf}`
 
 /** Returns the address families that are activated for a neighbor. */
-export const listNeighbourFamilies = ({
+export const listFrrNeighborIpFamilies = ({
   at,
   unnumbered,
   hasBothFamilies,
@@ -103,11 +103,11 @@ export const sortFrrRouters = ({ routers }: FrrConfiguration): readonly FrrRoute
   sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
 /** Returns the sorted prefixes advertised to any neighbor of the router. */
-export const listRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[] =>
+export const listFrrRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[] =>
   sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
-export function groupPrefixesBy<K>(
+export function groupPrefixesByAttribute<K>(
   routes: readonly FrrRouteGroup[],
   getAttributeValues: (group: FrrRouteGroup) => readonly K[],
 ) {

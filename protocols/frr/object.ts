@@ -6,8 +6,8 @@ import {
   sortByKey,
   type FrrNeighborConfig,
   type FrrRouteGroup,
-  groupPrefixesBy,
-  listRouterPrefixes,
+  groupPrefixesByAttribute,
+  listFrrRouterPrefixes,
   sortFrrRouters,
   sortUnique,
 } from "./configuration.ts"
@@ -56,7 +56,7 @@ interface NeighbourSpec {
  */
 export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName: string): FrrConfigurationSpec {
   const routers = sortFrrRouters(configuration).map((router): RouterSpec => {
-    const prefixes = listRouterPrefixes(router)
+    const prefixes = listFrrRouterPrefixes(router)
     return omitUndefined({
       asn: router.asn,
       id: router.id,
@@ -105,8 +105,8 @@ function buildNeighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
 }
 
 function toAdvertise(routes: readonly FrrRouteGroup[]): NonNullable<NeighbourSpec["toAdvertise"]> {
-  const preferences = groupPrefixesBy(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
-  const communities = groupPrefixesBy(routes, (group) => group.communities.map(formatCommunityName))
+  const preferences = groupPrefixesByAttribute(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
+  const communities = groupPrefixesByAttribute(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)
   const withCommunity = sortByKey(communities, ([community]) => community)
   return omitUndefined({

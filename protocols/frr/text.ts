@@ -2,17 +2,17 @@ import type { IpFamily } from "../ip.ts"
 import {
   type FrrBfdProfile,
   formatCommunityName,
-  listNeighbourFamilies,
+  listFrrNeighborIpFamilies,
   getPrefixFamily,
   type FrrConfiguration,
   type FrrRouter,
   sortByKey,
   isLargeCommunity,
   type FrrNeighborConfig,
-  formatNeighbourId,
+  formatFrrNeighborId,
   type FrrRouteGroup,
-  groupPrefixesBy,
-  listRouterPrefixes,
+  groupPrefixesByAttribute,
+  listFrrRouterPrefixes,
   sortFrrRouters,
   sortUnique,
 } from "./configuration.ts"
@@ -87,7 +87,7 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:65284", "no-peer"],
 ])
 
-const getNeighbourId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatNeighbourId(at, vrf)
+const getNeighbourId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatFrrNeighborId(at, vrf)
 
 const families: readonly IpFamily[] = ["ipv4", "ipv6"]
 const getIpKeyword = (family: IpFamily): string => (family === "ipv4" ? "ip" : "ipv6")
@@ -170,7 +170,7 @@ function buildRouteMapEntries<K>(
   values: (group: FrrRouteGroup) => readonly K[],
   format: (value: K, word: string) => Pick<RouteMapEntry, "list" | "set">,
 ): readonly RouteMapEntry[] {
-  const entries = [...groupPrefixesBy(routes, values)].flatMap(([value, prefixes]) =>
+  const entries = [...groupPrefixesByAttribute(routes, values)].flatMap(([value, prefixes]) =>
     families.flatMap((family): RouteMapEntry[] => {
       const familyPrefixes = sortUnique(prefixes.filter((prefix) => getPrefixFamily(prefix) === family))
       return familyPrefixes.length === 0
@@ -185,7 +185,7 @@ const renderPrefixList = (family: IpFamily, name: string, prefixes: readonly str
   prefixes.map((prefix, i) => `${getIpKeyword(family)} prefix-list ${name} seq ${i + 1} permit ${prefix}`)
 
 function renderRouter(router: FrrRouter): string[] {
-  const prefixes = listRouterPrefixes(router)
+  const prefixes = listFrrRouterPrefixes(router)
   return [
     `router bgp ${router.asn}${router.vrf === undefined ? "" : ` vrf ${router.vrf}`}`,
     "  no bgp ebgp-requires-policy",
@@ -195,7 +195,7 @@ function renderRouter(router: FrrRouter): string[] {
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
     ...router.neighbours.flatMap((neighbour) => renderSession(neighbour, router.asn)),
     ...router.neighbours.flatMap((neighbour) =>
-      listNeighbourFamilies(neighbour).flatMap((family) =>
+      listFrrNeighborIpFamilies(neighbour).flatMap((family) =>
         renderNeighbourFamily(neighbour, getNeighbourId(neighbour, router), family),
       ),
     ),
@@ -217,7 +217,7 @@ function renderSession(neighbour: FrrNeighborConfig, routerAsn: number): string[
   const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbour
   const { ttlSecurityHops } = neighbour
   const toSeconds = (ms: number): number => Math.trunc(ms / 1000)
-  const isIpv6Only = !unnumbered && listNeighbourFamilies(neighbour).every((family) => family === "ipv6")
+  const isIpv6Only = !unnumbered && listFrrNeighborIpFamilies(neighbour).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
     ...(ttlSecurityHops !== undefined

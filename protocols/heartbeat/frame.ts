@@ -5,11 +5,11 @@ import { etherTypes, ethernetHeaderLength } from "../ethernet/frame.ts"
 import { formatMac } from "../ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes, ipToBytes } from "../ip.ts"
 import {
-  type HeartbeatAddressOwnership,
+  type HeartbeatServiceIpClaim,
   nodeFailureCauses,
   type Heartbeat,
   heartbeatKinds,
-  addressOwnershipRanks,
+  serviceIpClaimStrengths,
   type HeartbeatSuspectedNode,
 } from "./message.ts"
 
@@ -106,7 +106,7 @@ export function encodeHeartbeats(
     add(fields.to, 0, message.to)
     if (message.sample !== undefined) add(fields.sample, 0, ipToBytes(message.sample))
     for (const { ip, precedence } of message.addresses)
-      add(fields.address, addressOwnershipRanks.indexOf(precedence), ipToBytes(ip))
+      add(fields.address, serviceIpClaimStrengths.indexOf(precedence), ipToBytes(ip))
     for (const { name, cause, isConfirmed } of message.suspects) {
       const type = isConfirmed === true ? fields.confirmedSuspect : fields.suspect
       add(type, cause === undefined ? noCause : nodeFailureCauses.indexOf(cause), name)
@@ -147,7 +147,7 @@ export function decodeHeartbeats(
 
 type Decoded = { -readonly [Key in keyof Heartbeat]: Heartbeat[Key] } & {
   suspects: HeartbeatSuspectedNode[]
-  addresses: HeartbeatAddressOwnership[]
+  addresses: HeartbeatServiceIpClaim[]
 }
 
 function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeError> {
@@ -185,7 +185,7 @@ function decodeBody(body: Buffer): Result<readonly Heartbeat[], HeartbeatDecodeE
         omitUndefined({ name: body.toString("utf8", start, at), cause: nodeFailureCauses[code], isConfirmed }),
       )
     } else if (type === fields.address) {
-      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), addressOwnershipRanks[code]]
+      const [ip, precedence] = [ipFromBytes(body.subarray(start, at)), serviceIpClaimStrengths[code]]
       if (ip === undefined || precedence === undefined) return err("malformed")
       message.addresses.push({ ip, precedence })
     }

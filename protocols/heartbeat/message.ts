@@ -1,7 +1,7 @@
 import type { Ip } from "../ip.ts"
 
 /**
- * The kinds of heartbeat messages. On the wire, a kind is its index in this list. `nodeFailureCauses` and `addressOwnershipRanks`
+ * The kinds of heartbeat messages. On the wire, a kind is its index in this list. `nodeFailureCauses` and `serviceIpClaimStrengths`
  * are encoded in the same way.
  */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
@@ -12,13 +12,13 @@ export const nodeFailureCauses = [
   "not-on-segment",
   "released",
 ] as const
-export const addressOwnershipRanks = ["none", "released", "second", "disputed", "first"] as const
+export const serviceIpClaimStrengths = ["none", "released", "second", "disputed", "first"] as const
 
 /** The reason why a node is considered down. */
 export type NodeFailureCause = (typeof nodeFailureCauses)[number]
 
 /** Maximum number of `addresses` in one message. */
-export const maxHeartbeatAddresses = 32
+export const maxServiceIpsPerHeartbeat = 32
 
 /** A liveness message between speakers on the same layer 2 segment. `cluster/liveness/README.md` describes the protocol. */
 export interface Heartbeat {
@@ -45,7 +45,7 @@ export interface Heartbeat {
   /**
    * Service addresses, each with whether the sender announces it. An ack lists the same addresses as the ping that it answers.
    */
-  readonly addresses: readonly HeartbeatAddressOwnership[]
+  readonly addresses: readonly HeartbeatServiceIpClaim[]
   /**
    * Set in an ack: one of the Service addresses that the sender announces. The recipient uses it to test whether the sender
    * answers ARP or NDP requests.
@@ -66,7 +66,7 @@ export interface HeartbeatSuspectedNode {
  * The part of a heartbeat about one Service address. It says whether the sender announces the address, and whether the sender
  * thinks that it or the recipient should announce it.
  */
-export interface HeartbeatAddressOwnership {
+export interface HeartbeatServiceIpClaim {
   readonly ip: Ip
   /**
    * How strongly the sender claims the address.
@@ -76,5 +76,5 @@ export interface HeartbeatAddressOwnership {
    * - `disputed`: The sender announces it and considers itself the better owner, but the recipient may disagree.
    * - `first`: The sender announces it and is certain that it is the better owner.
    */
-  readonly precedence: (typeof addressOwnershipRanks)[number]
+  readonly precedence: (typeof serviceIpClaimStrengths)[number]
 }

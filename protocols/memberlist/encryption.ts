@@ -23,7 +23,7 @@ export type GossipDecryptionError =
   | { readonly kind: "bad-padding" }
 
 /** The key and nonce with which one message is encrypted. */
-export interface EncryptionParameters {
+export interface GossipEncryptionParameters {
   readonly key: Uint8Array
   /** The AES-GCM nonce of 12 bytes. It must never be used twice with the same key. */
   readonly nonce: Uint8Array
@@ -33,7 +33,7 @@ export interface EncryptionParameters {
 /** Encrypts a message into `version | nonce | ciphertext | tag`. */
 export function encryptGossip(
   plain: Uint8Array,
-  encryption: EncryptionParameters,
+  encryption: GossipEncryptionParameters,
   authenticatedData: Uint8Array,
 ): Uint8Array {
   const { key, nonce, version = 1 } = encryption

@@ -9,61 +9,72 @@ import {
 } from "./numbers.ts"
 import {
   type DecodedMsgpackStruct,
-  boolFieldCodec,
-  countFieldCodec,
-  createOptionalFieldCodec,
-  bytesFieldCodec,
+  msgpackBoolFieldCodec,
+  msgpackCountFieldCodec,
+  createOptionalMsgpackFieldCodec,
+  msgpackBytesFieldCodec,
   type MsgpackStructCodec,
   defineMsgpackStruct,
-  textFieldCodec,
-  uint16FieldCodec,
-  uint32FieldCodec,
+  msgpackStringFieldCodec,
+  msgpackUint16FieldCodec,
+  msgpackUint32FieldCodec,
 } from "./struct.ts"
 
-const optionalBytes = createOptionalFieldCodec(bytesFieldCodec, (value) => value === undefined || value.length === 0)
-const optionalText = createOptionalFieldCodec(textFieldCodec, (value) => value === "")
-const optionalUint16 = createOptionalFieldCodec(uint16FieldCodec, (value) => value === 0)
+const optionalBytes = createOptionalMsgpackFieldCodec(
+  msgpackBytesFieldCodec,
+  (value) => value === undefined || value.length === 0,
+)
+const optionalText = createOptionalMsgpackFieldCodec(msgpackStringFieldCodec, (value) => value === "")
+const optionalUint16 = createOptionalMsgpackFieldCodec(msgpackUint16FieldCodec, (value) => value === 0)
 
 const pingFields = {
-  SeqNo: uint32FieldCodec,
-  Node: textFieldCodec,
+  SeqNo: msgpackUint32FieldCodec,
+  Node: msgpackStringFieldCodec,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
 const indirectPingFields = {
-  SeqNo: uint32FieldCodec,
-  Target: bytesFieldCodec,
-  Port: uint16FieldCodec,
-  Node: textFieldCodec,
-  Nack: boolFieldCodec,
+  SeqNo: msgpackUint32FieldCodec,
+  Target: msgpackBytesFieldCodec,
+  Port: msgpackUint16FieldCodec,
+  Node: msgpackStringFieldCodec,
+  Nack: msgpackBoolFieldCodec,
   SourceAddr: optionalBytes,
   SourcePort: optionalUint16,
   SourceNode: optionalText,
 }
-const ackFields = { SeqNo: uint32FieldCodec, Payload: bytesFieldCodec }
-const nackFields = { SeqNo: uint32FieldCodec }
-const accusationFields = { Incarnation: uint32FieldCodec, Node: textFieldCodec, From: textFieldCodec }
+const ackFields = { SeqNo: msgpackUint32FieldCodec, Payload: msgpackBytesFieldCodec }
+const nackFields = { SeqNo: msgpackUint32FieldCodec }
+const accusationFields = {
+  Incarnation: msgpackUint32FieldCodec,
+  Node: msgpackStringFieldCodec,
+  From: msgpackStringFieldCodec,
+}
 const aliveFields = {
-  Incarnation: uint32FieldCodec,
-  Node: textFieldCodec,
-  Addr: bytesFieldCodec,
-  Port: uint16FieldCodec,
-  Meta: bytesFieldCodec,
-  Vsn: bytesFieldCodec,
+  Incarnation: msgpackUint32FieldCodec,
+  Node: msgpackStringFieldCodec,
+  Addr: msgpackBytesFieldCodec,
+  Port: msgpackUint16FieldCodec,
+  Meta: msgpackBytesFieldCodec,
+  Vsn: msgpackBytesFieldCodec,
 }
-const errorFields = { Error: textFieldCodec }
-const pushPullHeaderFields = { Nodes: countFieldCodec, UserStateLen: countFieldCodec, Join: boolFieldCodec }
+const errorFields = { Error: msgpackStringFieldCodec }
+const pushPullHeaderFields = {
+  Nodes: msgpackCountFieldCodec,
+  UserStateLen: msgpackCountFieldCodec,
+  Join: msgpackBoolFieldCodec,
+}
 const pushPullNodeFields = {
-  Name: textFieldCodec,
-  Addr: bytesFieldCodec,
-  Port: uint16FieldCodec,
-  Meta: bytesFieldCodec,
-  Incarnation: uint32FieldCodec,
-  State: countFieldCodec,
-  Vsn: bytesFieldCodec,
+  Name: msgpackStringFieldCodec,
+  Addr: msgpackBytesFieldCodec,
+  Port: msgpackUint16FieldCodec,
+  Meta: msgpackBytesFieldCodec,
+  Incarnation: msgpackUint32FieldCodec,
+  State: msgpackCountFieldCodec,
+  Vsn: msgpackBytesFieldCodec,
 }
-const userHeaderFields = { UserMsgLen: countFieldCodec }
+const userHeaderFields = { UserMsgLen: msgpackCountFieldCodec }
 
 /**
  * A gossip ping, which tests whether the member named `node` is alive. If `node` is empty, any receiver answers. The ack is
@@ -198,12 +209,12 @@ export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
 /**
  * The saved position in a partly decoded push/pull message (a full member list). Decoding resumes there when more bytes arrive.
  */
-export interface PushPullDecodeProgress {
+export interface GossipPushPullDecodeProgress {
   header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullMemberEntry[]
   offset: number
 }
-export const createPushPullDecodeProgress = (): PushPullDecodeProgress => ({ nodes: [], offset: 1 })
+export const createPushPullDecodeProgress = (): GossipPushPullDecodeProgress => ({ nodes: [], offset: 1 })
 
 /**
  * Decodes a gossip message received over TCP. After a `truncated` error, call it again with more bytes and the same `progress`.
@@ -212,7 +223,7 @@ export const createPushPullDecodeProgress = (): PushPullDecodeProgress => ({ nod
 export function decodeGossipTcpMessage(
   bytes: Uint8Array,
   max: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
-  progress: PushPullDecodeProgress = createPushPullDecodeProgress(),
+  progress: GossipPushPullDecodeProgress = createPushPullDecodeProgress(),
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
   const reader = new MsgpackReader(bytes, 1)
@@ -240,7 +251,7 @@ export function decodeGossipTcpMessage(
 function readPushPull(
   bytes: Uint8Array,
   max: GossipStreamLimits,
-  progress: PushPullDecodeProgress,
+  progress: GossipPushPullDecodeProgress,
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
@@ -257,7 +268,7 @@ function readPushPull(
 }
 
 /** Records in `progress` how far decoding has come, and returns `value`. Returns undefined if reading `value` has failed. */
-function advanceProgress<T>(reader: MsgpackReader, progress: PushPullDecodeProgress, value: T): T | undefined {
+function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset
   return value

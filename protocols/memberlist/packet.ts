@@ -1,16 +1,21 @@
 import { err, ok, type Result } from "../../common/result.ts"
-import { decryptGossip, type GossipDecryptionError, encryptGossip, type EncryptionParameters } from "./encryption.ts"
+import {
+  decryptGossip,
+  type GossipDecryptionError,
+  encryptGossip,
+  type GossipEncryptionParameters,
+} from "./encryption.ts"
 import { decodeGossipUdpMessage, type GossipMessageDecodeError, type GossipUdpMessage } from "./message.ts"
 import { memberlistLimits, memberlistMessageType } from "./numbers.ts"
 import {
-  verifyAndStripChecksum,
+  verifyAndStripGossipChecksum,
   decodeCompoundMessage,
   decompressGossipMessage,
-  prependChecksum,
+  prependGossipChecksum,
   compressGossipMessage,
   encodeGossipLabelHeader,
   readGossipLabelHeaderLength,
-  type GossipEnvelopeError,
+  type GossipUnwrapError,
 } from "./wrapping.ts"
 
 /**
@@ -23,7 +28,7 @@ export interface GossipPacketEncodingOptions {
   readonly label: Uint8Array
   readonly shouldCompress: boolean
   readonly hasChecksum: boolean
-  readonly encryption?: EncryptionParameters | undefined
+  readonly encryption?: GossipEncryptionParameters | undefined
 }
 
 /** The label (memberlist's cluster name) that received gossip packets must have, and the keys that decrypt them. */
@@ -39,7 +44,7 @@ export interface GossipDecryptionOptions {
 
 export type GossipPacketDecodeError =
   | GossipMessageDecodeError
-  | GossipEnvelopeError
+  | GossipUnwrapError
   | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "nested-too-deep" }
@@ -57,7 +62,7 @@ export function encodeGossipPacket(message: Uint8Array, options: GossipPacketEnc
     const compressed = compressGossipMessage(message)
     if (compressed.length < message.length) bytes = compressed
   }
-  if (options.hasChecksum) bytes = prependChecksum(bytes)
+  if (options.hasChecksum) bytes = prependGossipChecksum(bytes)
   if (options.encryption) bytes = encryptGossip(bytes, options.encryption, options.label)
   return options.label.length > 0 ? Buffer.concat([encodeGossipLabelHeader(options.label), bytes]) : bytes
 }
@@ -79,7 +84,7 @@ export function decodeGossipPacket(
     if (opened.ok) plain = opened.value
     else if (!security.acceptsPlaintext) return opened
   }
-  const checked = verifyAndStripChecksum(plain)
+  const checked = verifyAndStripGossipChecksum(plain)
   if (!checked.ok) return checked
 
   const messages: GossipUdpMessage[] = []

@@ -4,7 +4,7 @@ import {
   type GossipDecryptionError,
   encryptGossip,
   getEncryptedLength,
-  type EncryptionParameters,
+  type GossipEncryptionParameters,
 } from "./encryption.ts"
 import {
   decodeGossipTcpMessage,
@@ -26,7 +26,7 @@ import {
   compressGossipMessage,
   encodeGossipLabelHeader,
   readGossipLabelHeaderLength,
-  type GossipEnvelopeError,
+  type GossipUnwrapError,
 } from "./wrapping.ts"
 
 /**
@@ -40,12 +40,12 @@ export type GossipStreamDirection = "request" | "reply"
 export interface GossipStreamEncodingOptions {
   readonly direction: GossipStreamDirection
   readonly label: Uint8Array
-  readonly encryption?: EncryptionParameters | undefined
+  readonly encryption?: GossipEncryptionParameters | undefined
 }
 
 export type GossipStreamDecodeError =
   | GossipMessageDecodeError
-  | GossipEnvelopeError
+  | GossipUnwrapError
   | GossipDecryptionError
   | { readonly kind: "wrong-label" }
   | { readonly kind: "encrypted-unexpectedly" }

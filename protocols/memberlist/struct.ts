@@ -10,34 +10,34 @@ interface Field<T> {
   readonly isOmitted?: (value: T) => boolean
 }
 
-export const uint8FieldCodec: Field<number> = createUnsignedField(0xff)
-export const uint16FieldCodec: Field<number> = createUnsignedField(0xffff)
-export const uint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
+export const msgpackUint8FieldCodec: Field<number> = createUnsignedField(0xff)
+export const msgpackUint16FieldCodec: Field<number> = createUnsignedField(0xffff)
+export const msgpackUint32FieldCodec: Field<number> = createUnsignedField(0xffff_ffff)
 /**
  * The codec of a msgpack field that holds a number of items. The field is signed in Go, but this codec rejects negative values,
  * because they crash memberlist 0.5.1.
  */
-export const countFieldCodec: Field<number> = {
+export const msgpackCountFieldCodec: Field<number> = {
   zero: 0,
   read: (reader, name) => reader.readBounded(name, 0x7fff_ffff),
   write: (writer, value) => writer.signed(value),
 }
-export const boolFieldCodec: Field<boolean> = {
+export const msgpackBoolFieldCodec: Field<boolean> = {
   zero: false,
   read: (reader, name) => reader.boolean(name),
   write: (writer, value) => writer.boolean(value),
 }
-export const textFieldCodec: Field<string> = {
+export const msgpackStringFieldCodec: Field<string> = {
   zero: "",
   read: (reader, name) => reader.text(name),
   write: (writer, value) => writer.text(value),
 }
-export const bytesFieldCodec: Field<Uint8Array | undefined> = {
+export const msgpackBytesFieldCodec: Field<Uint8Array | undefined> = {
   zero: undefined,
   read: (reader, name) => reader.raw(name),
   write: (writer, value) => writer.raw(value),
 }
-export const createOptionalFieldCodec = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
+export const createOptionalMsgpackFieldCodec = <T>(field: Field<T>, isOmitted: (value: T) => boolean): Field<T> => ({
   ...field,
   isOmitted,
 })
@@ -55,7 +55,7 @@ function createUnsignedField(max: number): Field<number> {
  * can also arrive as an array of values in that order.
  */
 type Fields = Readonly<
-  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof bytesFieldCodec>
+  Record<string, Field<never> | Field<number> | Field<boolean> | Field<string> | typeof msgpackBytesFieldCodec>
 >
 type Value<F> = F extends Field<infer T> ? T : never
 

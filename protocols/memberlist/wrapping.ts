@@ -4,9 +4,9 @@ import { type LzwError, lzwCompress, lzwDecompress } from "./lzw.ts"
 import { type MsgpackError, MsgpackReader } from "./msgpack.ts"
 import { MsgpackWriter } from "./msgpack-writer.ts"
 import { memberlistMessageType } from "./numbers.ts"
-import { bytesFieldCodec, defineMsgpackStruct, uint8FieldCodec } from "./struct.ts"
+import { msgpackBytesFieldCodec, defineMsgpackStruct, msgpackUint8FieldCodec } from "./struct.ts"
 
-export type GossipEnvelopeError =
+export type GossipUnwrapError =
   | MsgpackError
   | LzwError
   | { readonly kind: "compound-truncated"; readonly actual: number }
@@ -35,7 +35,7 @@ export interface CompoundMessage {
   readonly parts: readonly Uint8Array[]
   readonly truncated: number
 }
-export function decodeCompoundMessage(bytes: Uint8Array): Result<CompoundMessage, GossipEnvelopeError> {
+export function decodeCompoundMessage(bytes: Uint8Array): Result<CompoundMessage, GossipUnwrapError> {
   const count = bytes[1]
   if (count === undefined || bytes.length < 2 + 2 * count)
     return err({ kind: "compound-truncated", actual: bytes.length })
@@ -51,7 +51,7 @@ export function decodeCompoundMessage(bytes: Uint8Array): Result<CompoundMessage
   return ok({ parts, truncated: count - parts.length })
 }
 
-const compressed = defineMsgpackStruct("compress", { Algo: uint8FieldCodec, Buf: bytesFieldCodec })
+const compressed = defineMsgpackStruct("compress", { Algo: msgpackUint8FieldCodec, Buf: msgpackBytesFieldCodec })
 const LZW = 0
 
 export function compressGossipMessage(message: Uint8Array): Uint8Array {
@@ -61,7 +61,7 @@ export function compressGossipMessage(message: Uint8Array): Uint8Array {
   return writer.finish()
 }
 
-export function decompressGossipMessage(bytes: Uint8Array, limit: number): Result<Uint8Array, GossipEnvelopeError> {
+export function decompressGossipMessage(bytes: Uint8Array, limit: number): Result<Uint8Array, GossipUnwrapError> {
   const reader = new MsgpackReader(bytes, 1)
   const { algo, buf } = compressed.read(reader)
   if (reader.error) return err(reader.error)
@@ -72,7 +72,7 @@ export function decompressGossipMessage(bytes: Uint8Array, limit: number): Resul
 }
 
 /** Prepends a CRC-32 (IEEE 802.3) to the message. */
-export function prependChecksum(message: Uint8Array): Uint8Array {
+export function prependGossipChecksum(message: Uint8Array): Uint8Array {
   const writer = new MsgpackWriter()
   writer.byte(memberlistMessageType.hasCrc)
   writer.u32(crc32(message))
@@ -81,7 +81,7 @@ export function prependChecksum(message: Uint8Array): Uint8Array {
 }
 
 /** Verifies the CRC-32 of a gossip message and removes it. A message without a checksum is returned unchanged. */
-export function verifyAndStripChecksum(bytes: Uint8Array): Result<Uint8Array, GossipEnvelopeError> {
+export function verifyAndStripGossipChecksum(bytes: Uint8Array): Result<Uint8Array, GossipUnwrapError> {
   if (bytes[0] !== memberlistMessageType.hasCrc || bytes.length < 5) return ok(bytes)
   const actual = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(1)
   const message = bytes.subarray(5)
@@ -102,7 +102,7 @@ export function encodeGossipLabelHeader(label: Uint8Array): Uint8Array {
  * Returns the length of the header that carries the gossip label (memberlist's cluster name). Returns 0 if there is no such
  * header, and undefined if more bytes are needed.
  */
-export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipEnvelopeError> {
+export function readGossipLabelHeaderLength(bytes: Uint8Array): Result<number | undefined, GossipUnwrapError> {
   if (bytes[0] !== memberlistMessageType.label) return ok(bytes.length === 0 ? undefined : 0)
   const length = bytes[1]
   if (length === 0) return err({ kind: "bad-label-header" })

@@ -6,7 +6,7 @@ import { computeIcmpv6Checksum } from "./checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "./groups.ts"
 import { headerLengthIpv6, ndpMessageTypes, nextHeaderIcmpv6, ndpOptionTypes } from "./iana.ts"
 import {
-  solicitationFixedLength,
+  neighborSolicitationBaseLength,
   extractNdpMessage,
   readIpv6Address,
   findLinkLayerOption,
@@ -33,9 +33,12 @@ export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, N
   if (!body.ok) return body
   const message = body.value
   const destination = packet.subarray(24, headerLengthIpv6)
-  const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.targetLinkLayerAddress)
+  const option = findLinkLayerOption(
+    message.subarray(neighborSolicitationBaseLength),
+    ndpOptionTypes.targetLinkLayerAddress,
+  )
   if (!option.ok) return option
-  const ip = readIpv6Address(message.subarray(8, solicitationFixedLength))
+  const ip = readIpv6Address(message.subarray(8, neighborSolicitationBaseLength))
   if (getIpFamily(ip) === "ipv4") return err({ kind: "ipv4-mapped", address: ip })
   if (ip.startsWith("ff")) return err({ kind: "multicast-target", target: ip })
   const isSolicited = ((message[4] ?? 0) & 0x40) !== 0
@@ -47,7 +50,7 @@ export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, N
  * Encodes a Neighbor Solicitation (RFC 4861 §4.3) to the solicited-node group, or unicast to `to` (§7.3.3). `senderIp`
  * is `::` for duplicate address detection (RFC 4862 §5.4.2).
  */
-export function buildSolicitationFrame(request: {
+export function buildNeighborSolicitationFrame(request: {
   readonly mac: Uint8Array
   readonly senderIp: Ip
   readonly target: Ip
@@ -57,7 +60,7 @@ export function buildSolicitationFrame(request: {
 }): Uint8Array {
   const group = getSolicitedNodeGroup(request.target)
   // The nonce follows the Source Link-Layer Address option, which must be left out if the source is `::` (RFC 4861 §4.3).
-  const nonceOffset = solicitationFixedLength + (request.senderIp === "::" ? 0 : 8)
+  const nonceOffset = neighborSolicitationBaseLength + (request.senderIp === "::" ? 0 : 8)
   const messageLength = nonceOffset + (request.nonce === undefined ? 0 : 8)
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)
@@ -71,10 +74,10 @@ export function buildSolicitationFrame(request: {
   const message = packet.subarray(headerLengthIpv6)
   message[0] = ndpMessageTypes.neighbourSolicitation
   message.set(ipToBytes(request.target), 8)
-  if (nonceOffset > solicitationFixedLength) {
-    message[solicitationFixedLength] = ndpOptionTypes.sourceLinkLayerAddress
-    message[solicitationFixedLength + 1] = 1
-    message.set(request.mac, solicitationFixedLength + 2)
+  if (nonceOffset > neighborSolicitationBaseLength) {
+    message[neighborSolicitationBaseLength] = ndpOptionTypes.sourceLinkLayerAddress
+    message[neighborSolicitationBaseLength + 1] = 1
+    message.set(request.mac, neighborSolicitationBaseLength + 2)
   }
   if (request.nonce !== undefined) {
     message[nonceOffset] = ndpOptionTypes.nonce

@@ -3,7 +3,7 @@ import { decodeEthernetFrame, etherTypes, type TruncatedInputError } from "../et
 import { isGroupMac, areBytesEqual } from "../ethernet/mac.ts"
 import type { Ip } from "../ip.ts"
 import { buildNeighborAdvertisementFrame, buildUnsolicitedAdvertisementFrame } from "./advertisement.ts"
-import { decodeSolicitation, type NeighborSolicitation, type NdpDecodeError } from "./solicitation.ts"
+import { decodeNeighborSolicitation, type NeighborSolicitation, type NdpDecodeError } from "./solicitation.ts"
 
 /** The reasons for not replying to a Neighbor Solicitation. */
 export type NdpDropReason =
@@ -49,7 +49,7 @@ export function respondToNdp(
   if (!isGroupMac(destination) && !areBytesEqual(destination, mac)) {
     return { decision: "drop", reason: "ethernet-destination", destination }
   }
-  const decoded = decodeSolicitation(payload)
+  const decoded = decodeNeighborSolicitation(payload)
   if (!decoded.ok) return { decision: "drop", reason: "malformed", error: decoded.error }
   const solicitation = decoded.value
   const { source: senderIp, target, sourceLinkLayer } = solicitation

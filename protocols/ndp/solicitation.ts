@@ -30,21 +30,24 @@ export type NdpDecodeError =
   | { readonly kind: "unspecified-source"; readonly rule: "destination" | "source-link-layer" }
 
 /** The length in bytes of a solicitation or advertisement without options. */
-export const solicitationFixedLength = 24
+export const neighborSolicitationBaseLength = 24
 const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
-export function decodeSolicitation(packet: Uint8Array): Result<NeighborSolicitation, NdpDecodeError> {
+export function decodeNeighborSolicitation(packet: Uint8Array): Result<NeighborSolicitation, NdpDecodeError> {
   const body = extractNdpMessage(packet, ndpMessageTypes.neighbourSolicitation)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value
-  const option = findLinkLayerOption(message.subarray(solicitationFixedLength), ndpOptionTypes.sourceLinkLayerAddress)
+  const option = findLinkLayerOption(
+    message.subarray(neighborSolicitationBaseLength),
+    ndpOptionTypes.sourceLinkLayerAddress,
+  )
   if (!option.ok) return option
   return validate({
     source: readIpv6Address(source),
     destination: readIpv6Address(destination),
-    target: readIpv6Address(message.subarray(8, solicitationFixedLength)),
+    target: readIpv6Address(message.subarray(8, neighborSolicitationBaseLength)),
     sourceLinkLayer: option.value,
   })
 }
@@ -68,18 +71,18 @@ export function extractNdpMessage(packet: Uint8Array, expectedType: number): Res
   const [type = 0, code = 0] = message
   if (type !== expectedType) return err({ kind: "type", actual: type })
   if (code !== 0) return err({ kind: "code", actual: code })
-  if (message.length < solicitationFixedLength)
-    return err({ kind: "truncated", need: solicitationFixedLength, actual: message.length })
+  if (message.length < neighborSolicitationBaseLength)
+    return err({ kind: "truncated", need: neighborSolicitationBaseLength, actual: message.length })
   const checksum = computeIcmpv6Checksum(packet.subarray(8, 24), packet.subarray(24, 40), message)
   return checksum === 0 ? ok(message) : err({ kind: "checksum" })
 }
 
 /**
  * Returns true if the second option of a Neighbor Solicitation is a Nonce option (RFC 3971 §5.3.2), as in the frames from
- * `buildSolicitationFrame`. The frame must contain a valid solicitation.
+ * `buildNeighborSolicitationFrame`. The frame must contain a valid solicitation.
  */
 export const hasNdpNonceOption = (frame: Uint8Array): boolean =>
-  frame[ethernetHeaderLength + headerLengthIpv6 + solicitationFixedLength + 8] === ndpOptionTypes.nonce
+  frame[ethernetHeaderLength + headerLengthIpv6 + neighborSolicitationBaseLength + 8] === ndpOptionTypes.nonce
 
 /** Returns the MAC in the first option of this type, if any. Fails for an invalid option length (RFC 4861 §4.6). */
 export function findLinkLayerOption(bytes: Uint8Array, type: number): Result<Uint8Array | undefined, NdpDecodeError> {

@@ -1,4 +1,4 @@
-import { type NetworkConditions, SimulatedNetworkTopology, type SimulatedFaultControl } from "./network.ts"
+import { type SimulatedDelayAndLoss, SimulatedNetworkTopology, type SimulatedFaultControl } from "./network.ts"
 import { SimulatedDatagramSockets } from "./datagrams.ts"
 import { SimulationScheduler } from "./schedule.ts"
 import { type SimulatedInterface, SimulatedEthernetSegments } from "./segment.ts"
@@ -6,7 +6,7 @@ import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
 import type { ActorEnvironment } from "../environment.ts"
 
-export type { NetworkConditions, SimulatedFaultControl, TrafficKind } from "./network.ts"
+export type { SimulatedDelayAndLoss, SimulatedFaultControl, SimulatedTrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 /** The network configuration of a simulated host. */
@@ -18,7 +18,7 @@ export interface SimulatedHostOptions {
 }
 
 export interface SimulatorOptions {
-  readonly network?: Partial<NetworkConditions>
+  readonly network?: Partial<SimulatedDelayAndLoss>
   /** The wall clock at the start of the simulation, in Unix milliseconds. */
   readonly startMs?: number
   /** The number of steps after which the simulation throws. Default: 20 million. */
@@ -26,7 +26,7 @@ export interface SimulatorOptions {
 }
 
 /** Simulated hosts and their network, in virtual time. */
-export interface Simulator {
+export interface NetworkSimulator {
   readonly seed: number
   /** Boots a host and returns its environment. An existing host of that name is power-cycled. */
   environment(host: string, options?: SimulatedHostOptions): ActorEnvironment
@@ -42,7 +42,7 @@ export interface Simulator {
 }
 
 /** Creates a deterministic simulator. Simulators are independent of each other. */
-export function createSimulator(seed: number, options: SimulatorOptions = {}): Simulator {
+export function createSimulator(seed: number, options: SimulatorOptions = {}): NetworkSimulator {
   const schedule = new SimulationScheduler(seed, options.maxSteps)
   const fabric = new SimulatedNetworkTopology(schedule, { delayMs: [0.2, 2], loss: 0, ...options.network })
   const udp = new SimulatedUdp(fabric)

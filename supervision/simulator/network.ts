@@ -3,7 +3,7 @@ import type { SimulatedProcess, SimulationScheduler } from "./schedule.ts"
 import type { NetworkError, Endpoint } from "../environment.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-export interface NetworkConditions {
+export interface SimulatedDelayAndLoss {
   /** The range of the one-way delay, which is drawn for each packet. */
   readonly delayMs: readonly [number, number]
   /** Share of packets that are lost between hosts, 0 … 1. */
@@ -22,15 +22,15 @@ export interface SimulatedHost {
 }
 
 /** A class of traffic that can be partitioned separately: UDP and TCP, or raw Ethernet frames. */
-export type TrafficKind = "sockets" | "frames"
+export type SimulatedTrafficKind = "sockets" | "frames"
 
 /** Injects host and network failures. */
 export interface SimulatedFaultControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
-  partition(a: string, b?: string, plane?: TrafficKind): void
+  partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
   /** Ends the network partitions that involve the given hosts. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
-  shape(conditions: Partial<NetworkConditions>): void
+  shape(conditions: Partial<SimulatedDelayAndLoss>): void
   /** Sets additional packet loss in one direction, from 0 to 1. */
   setLoss(from: string, to: string, share: number): void
   /** Powers a host off without notifying its peers. `Simulator.environment` boots it again. */
@@ -51,12 +51,12 @@ export interface SimulatedFaultControl {
 export class SimulatedNetworkTopology {
   readonly schedule: SimulationScheduler
   readonly hosts = new Map<string, SimulatedHost>()
-  conditions: NetworkConditions
+  conditions: SimulatedDelayAndLoss
   readonly #byAddress = new Map<string, SimulatedHost>()
-  readonly #cuts: Readonly<Record<TrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
+  readonly #cuts: Readonly<Record<SimulatedTrafficKind, Set<string>>> = { sockets: new Set(), frames: new Set() }
   readonly #losses = new Map<string, number>()
 
-  constructor(schedule: SimulationScheduler, conditions: NetworkConditions) {
+  constructor(schedule: SimulationScheduler, conditions: SimulatedDelayAndLoss) {
     this.schedule = schedule
     this.conditions = conditions
   }
@@ -103,7 +103,7 @@ export class SimulatedNetworkTopology {
     return host.addresses.find((address) => isIPv6(address) === isIpv6)
   }
 
-  cut(a: string, b: string | undefined, plane: TrafficKind | undefined): void {
+  cut(a: string, b: string | undefined, plane: SimulatedTrafficKind | undefined): void {
     for (const candidate of planes)
       if (plane === undefined || plane === candidate) this.#cuts[candidate].add(toPairKey(a, b ?? "*"))
   }
@@ -121,7 +121,7 @@ export class SimulatedNetworkTopology {
     else this.#losses.delete(`${from}>${to}`)
   }
 
-  reaches(a: SimulatedHost, b: SimulatedHost, plane: TrafficKind): boolean {
+  reaches(a: SimulatedHost, b: SimulatedHost, plane: SimulatedTrafficKind): boolean {
     if (a === b) return true
     if (this.#losses.get(`${a.name}>${b.name}`) === 1) return false
     const cuts = this.#cuts[plane]
@@ -146,7 +146,7 @@ export class SimulatedNetworkTopology {
   }
 }
 
-const planes: readonly TrafficKind[] = ["sockets", "frames"]
+const planes: readonly SimulatedTrafficKind[] = ["sockets", "frames"]
 
 function toPairKey(a: string, b: string): string {
   return a < b ? `${a}|${b}` : `${b}|${a}`
@@ -158,7 +158,7 @@ export const toNetworkFailure = (code: string, message: string) => err<NetworkEr
 export const getWildcardAddress = (address: string): string => (address.includes(":") ? "::" : "0.0.0.0")
 
 /** Tracks the bound TCP or UDP ports of all simulated hosts. A port becomes free when the process that bound it dies. */
-export class BoundPortTable<Handlers> {
+export class SimulatedPortBindings<Handlers> {
   readonly #fabric: SimulatedNetworkTopology
   readonly #protocol: "TCP" | "UDP"
   readonly #sockets = new Map<string, BoundPort<Handlers>>()

@@ -1,4 +1,9 @@
-import { type SimulatedNetworkTopology, type SimulatedHost, BoundPortTable, getWildcardAddress } from "./network.ts"
+import {
+  type SimulatedNetworkTopology,
+  type SimulatedHost,
+  SimulatedPortBindings,
+  getWildcardAddress,
+} from "./network.ts"
 import type { SimulatedProcess } from "./schedule.ts"
 import type {
   Endpoint,
@@ -17,11 +22,11 @@ const giveUpMs = 60_000
 /** Simulates TCP between hosts. Loss and partitions delay the data, and end the connection after a minute. */
 export class SimulatedTcp {
   readonly #fabric: SimulatedNetworkTopology
-  readonly #listeners: BoundPortTable<TcpListenerHandlers>
+  readonly #listeners: SimulatedPortBindings<TcpListenerHandlers>
 
   constructor(fabric: SimulatedNetworkTopology) {
     this.#fabric = fabric
-    this.#listeners = new BoundPortTable(fabric, "TCP")
+    this.#listeners = new SimulatedPortBindings(fabric, "TCP")
   }
 
   listen(host: SimulatedHost): SocketApi["listenTcp"] {

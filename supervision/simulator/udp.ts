@@ -1,15 +1,15 @@
-import { type SimulatedNetworkTopology, type SimulatedHost, BoundPortTable } from "./network.ts"
+import { type SimulatedNetworkTopology, type SimulatedHost, SimulatedPortBindings } from "./network.ts"
 import type { Endpoint, SocketApi, UdpHandlers } from "../environment.ts"
 import { ok } from "../../common/result.ts"
 
 /** Simulates UDP between hosts. Datagrams can be delayed, reordered or lost, but not corrupted or duplicated. */
 export class SimulatedUdp {
   readonly #fabric: SimulatedNetworkTopology
-  readonly #ports: BoundPortTable<UdpHandlers>
+  readonly #ports: SimulatedPortBindings<UdpHandlers>
 
   constructor(fabric: SimulatedNetworkTopology) {
     this.#fabric = fabric
-    this.#ports = new BoundPortTable(fabric, "UDP")
+    this.#ports = new SimulatedPortBindings(fabric, "UDP")
   }
 
   open(host: SimulatedHost): SocketApi["openUdp"] {

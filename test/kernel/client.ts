@@ -1,12 +1,14 @@
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import { curl } from "../../lab/client.ts"
+import { curlFromLabClient } from "../../lab/client.ts"
 import type { LabLayout } from "../../lab/layout.ts"
 import { pollUntil } from "../../lab/wait.ts"
 
 /** Returns the node that serves each address with the client's current neighbor cache, or "none". */
 export function servingNodes(layout: LabLayout, ips: readonly string[]): Promise<string[]> {
-  return Promise.all(ips.map(async (ip) => /^node-\d+/.exec((await curl(layout, ip, 3)).text)?.[0] ?? "none"))
+  return Promise.all(
+    ips.map(async (ip) => /^node-\d+/.exec((await curlFromLabClient(layout, ip, 3)).text)?.[0] ?? "none"),
+  )
 }
 
 const pingIntervalMs = 20

@@ -2,7 +2,7 @@
 import fs from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import test, { type ExecutionContext } from "ava"
-import { addDualStackService, waitForGossipConvergence } from "../../lab/actions.ts"
+import { createDualStackLabService, waitForGossipConvergence } from "../../lab/actions.ts"
 import { getLabNode, type Lab, startLab } from "../../lab/lab.ts"
 import { type LabHost, createLabLayout as layoutOf } from "../../lab/layout.ts"
 import { setSysctls } from "../../lab/network.ts"
@@ -48,7 +48,7 @@ async function addService(name: string, pool: readonly string[], device: string)
   const spec = { ipAddressPools: [name], interfaces: [device] }
   for (const object of buildLayer2Pool(name, pool))
     await lab.kube.apply(object.kind === "L2Advertisement" ? { ...object, spec } : object)
-  const { ipv4, ipv6 } = await addDualStackService(lab, name, name)
+  const { ipv4, ipv6 } = await createDualStackLabService(lab, name, name)
   await sleep(announcementsMs)
   const leader = await pollUntil(`an answer from ${ipv4}`, 30_000, async () =>
     (await servingNodes(layout, [ipv4])).find((node) => node !== "none"),

@@ -6,12 +6,12 @@ import type {
   DesiredServiceConditions,
   DesiredServiceStatuses,
   DesiredBgpSessionStates,
-  ReceivedServiceReport,
+  ReceivedServiceProblemReport,
   ReceivedSilentNodeReport,
   KubernetesNodeEvent,
-  PoolStatus,
+  IpAddressPoolStatusCounters,
   KubernetesServiceEvent,
-  ServiceStatusWrite,
+  ServiceStatusUpdateRequest,
   SilentNodeReport,
   WatchedResourceSelection,
   ServiceStatusWriteResult,
@@ -38,11 +38,11 @@ export class MemoryClusterApi implements ClusterApi {
   speakerPods: readonly SpeakerPodFacts[] = []
 
   /** All attempted status writes, in order. */
-  readonly writes: (ServiceStatusWrite & { readonly outcome: ServiceStatusWriteResult["kind"] })[] = []
+  readonly writes: (ServiceStatusUpdateRequest & { readonly outcome: ServiceStatusWriteResult["kind"] })[] = []
   readonly events: KubernetesServiceEvent[] = []
   readonly nodeEvents: KubernetesNodeEvent[] = []
   /** The latest desired state of each object. */
-  readonly poolStatuses = new Map<string, PoolStatus>()
+  readonly poolStatuses = new Map<string, IpAddressPoolStatusCounters>()
   readonly configurationReports = new Map<string, ConfigurationStateReport>()
   readonly serviceStatuses = new Map<string, DesiredServiceStatuses>()
   /** Every desired set of Service statuses, oldest first. */
@@ -53,7 +53,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly conditionSets: DesiredServiceConditions[] = []
   /** Every report of split brains, oldest first. */
   readonly serviceReports: ServiceReport[] = []
-  readonly #latestServiceReports = new Map<string, ReceivedServiceReport>()
+  readonly #latestServiceReports = new Map<string, ReceivedServiceProblemReport>()
   /** Every report of silent nodes, oldest first. */
   readonly silentNodeReports: SilentNodeReport[] = []
   readonly #latestSilentNodes = new Map<string, ReceivedSilentNodeReport>()
@@ -63,7 +63,7 @@ export class MemoryClusterApi implements ClusterApi {
   readonly kubeletLeases = new Map<string, string>()
   /** Can override the outcome of a write, or delay it. Returning undefined lets it proceed. */
   beforeWrite: (
-    write: ServiceStatusWrite,
+    write: ServiceStatusUpdateRequest,
   ) => ServiceStatusWriteResult | undefined | Promise<ServiceStatusWriteResult | undefined> = () => undefined
   /** Can delay the response to a write, so that the watch event arrives first. */
   beforeAnswer: () => void | Promise<void> = () => {}
@@ -145,7 +145,7 @@ export class MemoryClusterApi implements ClusterApi {
     return { stop: () => void this.#watchers.delete(watcher) }
   }
 
-  async writeServiceStatus(write: ServiceStatusWrite): Promise<ServiceStatusWriteResult> {
+  async writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult> {
     const early = await this.beforeWrite(write)
     const outcome = early ?? this.#write(write)
     this.writes.push({ ...write, outcome: outcome.kind })
@@ -161,7 +161,7 @@ export class MemoryClusterApi implements ClusterApi {
     this.events.push(event)
   }
 
-  writePoolStatus(status: PoolStatus): void {
+  writePoolStatus(status: IpAddressPoolStatusCounters): void {
     this.poolStatuses.set(status.name, status)
   }
 
@@ -223,7 +223,7 @@ export class MemoryClusterApi implements ClusterApi {
     ingress,
     annotations,
     conditions,
-  }: ServiceStatusWrite): ServiceStatusWriteResult {
+  }: ServiceStatusUpdateRequest): ServiceStatusWriteResult {
     if (!this.#connected) return { kind: "failed", message: "connect ECONNREFUSED" }
     const service = this.services.get(key)
     if (service === undefined || service.uid !== uid) return { kind: "gone" }

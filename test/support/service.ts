@@ -1,4 +1,4 @@
-import { buildDesiredStatus, applyPendingWrite } from "../../decisions/allocation/pending-write.ts"
+import { buildDesiredServiceStatus, applyPendingStatusWrite } from "../../decisions/allocation/pending-write.ts"
 import type { AllocationOutcome } from "../../decisions/allocation/outcome.ts"
 import type { ServiceFacts } from "../../config/facts.ts"
 
@@ -37,6 +37,6 @@ export const holding = (...addresses: string[]): Pick<ServiceFacts, "ingress"> =
 
 /** Returns the Service after the decision has been written. */
 export function asWritten(facts: ServiceFacts, decision: AllocationOutcome): ServiceFacts {
-  const desired = buildDesiredStatus(facts, facts, decision, false)
-  return desired === undefined ? facts : applyPendingWrite(facts, { desired })
+  const desired = buildDesiredServiceStatus(facts, facts, decision, false)
+  return desired === undefined ? facts : applyPendingStatusWrite(facts, { desired })
 }

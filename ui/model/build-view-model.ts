@@ -1,10 +1,13 @@
 import { addressAssignedConditionType } from "../../decisions/allocation/condition.ts"
 import { allocatedFromPoolAnnotation } from "../../decisions/allocation/request.ts"
-import { describeIneligibleReason, findNodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
+import {
+  describeNodeIneligibleReason,
+  findNodeIneligibleReason,
+} from "../../decisions/announcement/node-eligibility.ts"
 import { selectDaemonPods } from "../../admin/connect/pods.ts"
 import { type ClusterFacts, buildClusterFacts } from "../../admin/manifests/facts.ts"
 import { createKubernetesObjectMap, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { type ReportedAnnouncements, readSpeakerReportedStatus } from "../../admin/manifests/reported-status.ts"
+import { type ReportedServiceAnnouncers, readSpeakerReportedStatus } from "../../admin/manifests/reported-status.ts"
 import { isBgpSessionEstablished, parseBgpSessionState } from "../../admin/status/session-states.ts"
 import type { ServiceKey } from "../../config/facts.ts"
 import { isObject, type JsonObject, asArray, getObjectAt, asString } from "../../kubernetes/client/json.ts"
@@ -22,12 +25,12 @@ import type {
   ServiceViewModel,
   BgpSessionViewModel,
 } from "./view-model.ts"
-import { buildPoolModels } from "./pools.ts"
+import { buildPoolViewModels } from "./pools.ts"
 import { assessClusterHealth } from "./health.ts"
 import { getIngressAddresses } from "../../admin/connect/select-services.ts"
 import { memoize } from "../../common/collections.ts"
 
-export interface ViewModelOptions {
+export interface ClusterViewModelOptions {
   readonly cluster: string
   /** Troupe's namespace. */
   readonly installNamespace: string
@@ -49,7 +52,10 @@ export interface ViewModelOptions {
  * Builds the view model from the cluster's objects. For unchanged Services and pools, it reuses the objects of the previous
  * call.
  */
-export function buildViewModel(objects: KubernetesObjectMap, options: ViewModelOptions): ClusterViewModel {
+export function buildClusterViewModel(
+  objects: KubernetesObjectMap,
+  options: ClusterViewModelOptions,
+): ClusterViewModel {
   const { cluster, installNamespace, atMs, readErrors = new Map<string, string>(), isInScope } = options
   const kinds = Map.groupBy(objects.values(), ({ kind }) => asString(kind))
   const listKind = (kind: string) => kinds.get(kind) ?? []
@@ -94,7 +100,7 @@ export function buildViewModel(objects: KubernetesObjectMap, options: ViewModelO
     atMs,
     ...parts,
     pools: getPoolModels(objects, [...configuration, ...all.map(({ addresses }) => addresses)], () =>
-      buildPoolModels(facts.configuration, all),
+      buildPoolViewModels(facts.configuration, all),
     ),
     health: assessClusterHealth({
       ...parts,
@@ -157,7 +163,7 @@ function getReadinessByNode(
 function buildNodeModels(
   { nodes }: ClusterFacts,
   getSpeakerState: (node: string) => NodeViewModel["speaker"],
-  subnets: ViewModelOptions["subnets"],
+  subnets: ClusterViewModelOptions["subnets"],
 ): readonly NodeViewModel[] {
   const view = { nodes, nodeName: "", ignoreExcludeLoadBalancer: false }
   return [...nodes.values()]
@@ -167,7 +173,7 @@ function buildNodeModels(
         name,
         addresses: internalIPs,
         speaker: getSpeakerState(name),
-        problem: ineligibleReason && describeIneligibleReason(ineligibleReason),
+        problem: ineligibleReason && describeNodeIneligibleReason(ineligibleReason),
         segment: findSegment(internalIPs, subnets.get(name) ?? []),
       })
     })
@@ -255,10 +261,10 @@ interface ServiceContext {
   readonly text: string
 }
 
-const noAnnouncements: ReportedAnnouncements = { layer2: [], bgp: [] }
+const noAnnouncements: ReportedServiceAnnouncers = { layer2: [], bgp: [] }
 
 interface CachedService {
-  readonly reported: ReportedAnnouncements
+  readonly reported: ReportedServiceAnnouncers
   readonly contextKey: string
   readonly model: ServiceViewModel
 }
@@ -268,7 +274,7 @@ const serviceCache = new WeakMap<ServiceFields, CachedService>()
 /** Returns the view model of a Service. The cached view model is reused if its inputs have not changed. */
 function getServiceModel(
   fields: ServiceFields,
-  reported: ReportedAnnouncements,
+  reported: ReportedServiceAnnouncers,
   context: ServiceContext,
 ): ServiceViewModel {
   if (fields.addresses.some((ip) => context.answering.has(ip))) return buildServiceModel(fields, reported, context)
@@ -281,7 +287,7 @@ function getServiceModel(
 
 function buildServiceModel(
   fields: ServiceFields,
-  { layer2: written, bgp }: ReportedAnnouncements,
+  { layer2: written, bgp }: ReportedServiceAnnouncers,
   context: ServiceContext,
 ): ServiceViewModel {
   const { key, addresses, pool, ports, createdMs, pendingReason } = fields

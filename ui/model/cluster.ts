@@ -1,14 +1,14 @@
 import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class.ts"
-import { toObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
 import type { ClusterSelection } from "../../admin/connect/cluster.ts"
-import { findDaemons, type FoundDaemons } from "../../admin/connect/daemons.ts"
+import { findDaemons, type DaemonDiscoveryResult } from "../../admin/connect/daemons.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { Layer2FailoverTracker } from "./takeovers.ts"
 import { watchClusterObjects } from "./follow.ts"
 import { watchEventHistory, type LiveEventHistory } from "./history.ts"
 import type { ClusterViewModel } from "./view-model.ts"
-import { buildViewModel, type ViewModelOptions } from "./build-view-model.ts"
+import { buildClusterViewModel, type ClusterViewModelOptions } from "./build-view-model.ts"
 import { formatLabTitle } from "../../admin/connect/local-labs.ts"
 import {
   getIngressAddresses,
@@ -36,7 +36,7 @@ export interface WatchedClusterState {
   readonly model: () => ClusterViewModel
   readonly past: LiveEventHistory
   /** Finds the running controllers and speakers of the cluster. */
-  readonly daemons: () => Promise<FoundDaemons>
+  readonly daemons: () => Promise<DaemonDiscoveryResult>
   readonly stop: () => Promise<void>
 }
 
@@ -68,7 +68,7 @@ export function watchClusterState(
     objects,
     isComplete,
     model() {
-      const options = omitUndefined<ViewModelOptions>({
+      const options = omitUndefined<ClusterViewModelOptions>({
         cluster: title,
         installNamespace,
         isLab: place.lab !== undefined,
@@ -79,7 +79,7 @@ export function watchClusterState(
         answering: takeovers.answering,
         subnets: past.subnets,
       })
-      return buildViewModel(objects, options)
+      return buildClusterViewModel(objects, options)
     },
     past,
     daemons,
@@ -94,5 +94,5 @@ export function watchClusterState(
 function findServiceAddresses(objects: KubernetesObjectMap, status: JsonObject): readonly string[] {
   const { serviceNamespace, serviceName } = getObjectAt(status, "status")
   const id = { kind: "Service", namespace: asString(serviceNamespace), name: asString(serviceName) }
-  return getIngressAddresses(objects.get(toObjectKey(id)))
+  return getIngressAddresses(objects.get(toKubernetesObjectKey(id)))
 }

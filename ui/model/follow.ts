@@ -1,11 +1,11 @@
-import { listCollectionsToRead } from "../../admin/manifests/cluster.ts"
-import { toObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
-import { listStatusCollections } from "../../admin/manifests/reported-status.ts"
+import { listApiCollectionsToRead } from "../../admin/manifests/cluster.ts"
+import { toKubernetesObjectKey, type KubernetesObjectMap } from "../../admin/manifests/objects.ts"
+import { listSpeakerStatusCollections } from "../../admin/manifests/reported-status.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { metallbCollection, silentNodeReportCollection } from "../../kubernetes/client/collections.ts"
 import { type Informer, startInformer } from "../../kubernetes/client/informer.ts"
 import type { JsonObject } from "../../kubernetes/client/json.ts"
-import { silentClientLogger } from "../../kubernetes/client/log.ts"
+import { noOpApiClientLogger } from "../../kubernetes/client/log.ts"
 import { systemClock } from "../../kubernetes/client/time.ts"
 import { setOrDelete } from "../../common/collections.ts"
 
@@ -30,16 +30,16 @@ export function watchClusterObjects(
 ): WatchedClusterObjects {
   const objects = new Map<string, JsonObject>()
 
-  const { essential, useful } = listCollectionsToRead(installNamespace, "everything")
+  const { essential, useful } = listApiCollectionsToRead(installNamespace, "everything")
   const reports = [
-    ...listStatusCollections(installNamespace),
+    ...listSpeakerStatusCollections(installNamespace),
     silentNodeReportCollection(installNamespace),
     metallbCollection(installNamespace, "configurationstates", "ConfigurationState"),
   ]
   const feeds = [...essential, ...useful, ...reports].map((collection) => {
     const { apiVersion, kind } = collection
     const keep = (object: JsonObject): JsonObject => ({ ...object, apiVersion, kind })
-    const feed = startInformer({ cluster, collection, keep, log: silentClientLogger, time: systemClock })
+    const feed = startInformer({ cluster, collection, keep, log: noOpApiClientLogger, time: systemClock })
     feed.listen({
       changed(key, object) {
         const id = toObjectSetKey(kind, key)
@@ -73,7 +73,7 @@ export function watchClusterObjects(
 /** Converts a watch key (`namespace/name` or `name`) to the key of an `KubernetesObjectMap`. */
 function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
-  return toObjectKey({ kind, namespace, name })
+  return toKubernetesObjectKey({ kind, namespace, name })
 }
 
 function listReadErrors({ connection, isListed }: Informer<JsonObject>): readonly string[] {

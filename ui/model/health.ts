@@ -1,5 +1,5 @@
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { type CheckOutcome, summarizeChecks } from "../../diagnosis/summary.ts"
+import { type DiagnosticCheckOutcome, summarizeDiagnosticChecks } from "../../diagnosis/summary.ts"
 import { formatList, pluralize } from "../../diagnosis/text.ts"
 import type { ClusterHealth, ClusterHealthSummaryItem, NodeViewModel, ClusterViewModel } from "./view-model.ts"
 
@@ -11,7 +11,7 @@ export interface ClusterHealthInput extends Pick<ClusterViewModel, "nodes" | "se
   readonly readErrors: readonly string[]
 }
 
-type LinkedCheck = CheckOutcome & Pick<ClusterHealthSummaryItem, "view" | "service">
+type LinkedCheck = DiagnosticCheckOutcome & Pick<ClusterHealthSummaryItem, "view" | "service">
 
 const severities = { works: "good", broken: "bad", unknown: "warn" } as const
 const maxProblems = 200
@@ -22,8 +22,8 @@ const maxProblems = 200
  */
 export function assessClusterHealth(input: ClusterHealthInput): ClusterHealth {
   const checks = [...checkCluster(input), ...checkSessions(input), ...checkServices(input)]
-  const { state, failed } = summarizeChecks(checks)
-  const listItems = (wanted: CheckOutcome["result"], severity: ClusterHealthSummaryItem["severity"]) =>
+  const { state, failed } = summarizeDiagnosticChecks(checks)
+  const listItems = (wanted: DiagnosticCheckOutcome["result"], severity: ClusterHealthSummaryItem["severity"]) =>
     checks.flatMap(({ result, message, ...link }) => (result === wanted ? [{ text: message, severity, ...link }] : []))
   return {
     headline: {

@@ -1,18 +1,18 @@
-import { entryMentionsAnyName } from "../../actors/history/entry.ts"
+import { doesHistoryEntryMentionAny } from "../../actors/history/entry.ts"
 import { mergeHistories, type HistoryEntryWithSource } from "../../actors/history/merge.ts"
 import { reconstructStateFromHistory } from "../../actors/history/historical-state.ts"
 import { toTimelineEvents } from "./events.ts"
 import {
-  listNameAndServiceAddresses,
+  listHistorySearchTerms,
   tryFetchHistory,
   type DaemonHistoryResponse,
   filterHistoryByService,
 } from "../../admin/history.ts"
-import type { Daemon, FoundDaemons } from "../../admin/connect/daemons.ts"
+import type { Daemon, DaemonDiscoveryResult } from "../../admin/connect/daemons.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { estimatePoolExhaustionMs } from "./forecast.ts"
 import type { EventTimeline, ClusterViewModel, BgpSessionHistory } from "./view-model.ts"
-import { buildPastViewModel } from "./past-view-model.ts"
+import { buildHistoricalClusterViewModel } from "./past-view-model.ts"
 
 /** The event histories of all controllers and speakers, merged and kept up to date. */
 export interface LiveEventHistory {
@@ -46,7 +46,7 @@ const discoveryRetryMs = 2_000
 
 /** Long-polls the histories of all daemons, and calls `onEntries` with each batch of new entries. */
 export function watchEventHistory(
-  find: () => Promise<FoundDaemons>,
+  find: () => Promise<DaemonDiscoveryResult>,
   onEntries: (pending: readonly HistoryEntryWithSource[]) => void,
 ): LiveEventHistory {
   const startMs = Date.now()
@@ -68,7 +68,9 @@ export function watchEventHistory(
   }
 
   async function discover(): Promise<void> {
-    const found = await find().catch((thrown: Error): FoundDaemons => ({ daemons: [], missing: [thrown.message] }))
+    const found = await find().catch(
+      (thrown: Error): DaemonDiscoveryResult => ({ daemons: [], missing: [thrown.message] }),
+    )
     if (stopped.signal.aborted) return
     missing = found.missing
     scheduleDiscovery(found.daemons.length === 0 ? discoveryRetryMs : discoveryIntervalMs)
@@ -124,7 +126,7 @@ export function watchEventHistory(
         errors: [...missing, ...errors.values()],
       }
     },
-    model: (atMs, now) => buildPastViewModel(reconstructStateFromHistory(entries, atMs), atMs, now),
+    model: (atMs, now) => buildHistoricalClusterViewModel(reconstructStateFromHistory(entries, atMs), atMs, now),
     sessions: () => buildSessionHistories(entries),
     subnets,
     fullInMs: ({ pools, atMs }) =>
@@ -139,9 +141,9 @@ export function watchEventHistory(
 }
 
 function findEntries(name: string, entries: readonly HistoryEntryWithSource[]): readonly HistoryEntryWithSource[] {
-  const names = listNameAndServiceAddresses(name, entries)
+  const names = listHistorySearchTerms(name, entries)
   return filterHistoryByService(name, entries).filter(
-    (entry) => entry.by === name || entryMentionsAnyName(entry, names),
+    (entry) => entry.by === name || doesHistoryEntryMentionAny(entry, names),
   )
 }
 

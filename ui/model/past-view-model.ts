@@ -6,7 +6,7 @@ import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
  * Builds the view model of an earlier time. Nodes and routers are the current ones, because the history does not record
  * them.
  */
-export function buildPastViewModel(
+export function buildHistoricalClusterViewModel(
   { addresses, sessions }: HistoricalAnnouncementState,
   atMs: number,
   now: ClusterViewModel,

@@ -2,19 +2,19 @@ import { countPoolCapacity } from "../../decisions/allocation/capacity.ts"
 import { findConfigurationWarnings } from "../../admin/manifests/warnings.ts"
 import type { ConfigurationFacts } from "../../config/facts.ts"
 import type { ValidationError } from "../../config/validation-error.ts"
-import { type ParsedPool, readPools } from "../../config/pools.ts"
+import { type ParsedPool, parseIpAddressPools } from "../../config/pools.ts"
 import { type Ip, ipToNumber, parseIp } from "../../protocols/ip.ts"
 import { getPrefixBounds } from "../../protocols/ip-range.ts"
 import type { Prefix } from "../../protocols/prefix.ts"
 import type { PoolViewModel, AddressRangeViewModel, ServiceViewModel } from "./view-model.ts"
 
 /** Returns the pools with their assigned addresses, in name order. */
-export function buildPoolModels(
+export function buildPoolViewModels(
   configuration: ConfigurationFacts,
   services: readonly ServiceViewModel[],
 ): readonly PoolViewModel[] {
   const errors: ValidationError[] = []
-  const drafts = [...readPools(configuration.pools, configuration.namespaces, errors).values()]
+  const drafts = [...parseIpAddressPools(configuration.pools, configuration.namespaces, errors).values()]
   const ranges = drafts.flatMap((draft) => draft.entries.map((entry) => createRangeUsage(entry, draft)))
   for (const ip of new Set(services.flatMap(({ addresses }) => addresses))) {
     const address = parseIp(ip)

@@ -22,7 +22,7 @@ export interface ClusterViewModel {
 export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string
-  readonly severity: Severity
+  readonly severity: DisplaySeverity
   /** The key figures of the cluster, such as "21/24 BGP sessions up". */
   readonly counts: readonly ClusterHealthSummaryItem[]
   /** The cluster health checks that failed, followed by the checks that could not be completed. */
@@ -32,7 +32,7 @@ export interface ClusterHealth {
 /** One line of the health summary: a count such as "21/24 BGP sessions up", or a problem. It links to the details. */
 export interface ClusterHealthSummaryItem {
   readonly text: string
-  readonly severity: Severity
+  readonly severity: DisplaySeverity
   /** The dashboard view that shows the details. */
   readonly view: "map" | "services" | "pools" | "sessions"
   /** The Service's `namespace/name`, if the item concerns exactly one Service. */
@@ -40,7 +40,7 @@ export interface ClusterHealthSummaryItem {
 }
 
 /** The severity of a problem or event. The dashboard uses it as a CSS class. */
-export type Severity = "good" | "warn" | "bad" | "plain"
+export type DisplaySeverity = "good" | "warn" | "bad" | "plain"
 
 /** The difference between two versions of the view model. */
 export interface ViewModelUpdate {
@@ -143,7 +143,7 @@ export interface BgpSessionViewModel {
 export interface TimelineEvent {
   /** The time of the event, in Unix milliseconds. */
   readonly atMs: number
-  readonly severity: Severity
+  readonly severity: DisplaySeverity
   readonly text: string
   readonly reason?: string
   /** If the event combines several history entries, the texts of the first 50 of them. */

@@ -1,25 +1,25 @@
 import { once } from "node:events"
 import { setTimeout } from "node:timers/promises"
-import { type ClusterOptions, selectCluster, withCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, selectCluster, withClusterClient } from "../../admin/connect/cluster.ts"
 import type { ServiceFilterOptions } from "../../admin/connect/select-services.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import { describeSystemError } from "../../common/output.ts"
 import { watchClusterState } from "../model/cluster.ts"
 import { toTimelineEvents } from "../model/events.ts"
-import { renderScreen, type TopScreenContent } from "./screen.ts"
+import { renderTerminalUi, type TerminalUiContent } from "./screen.ts"
 import { openTerminal } from "./terminal.ts"
-import { initialTerminalViewState, applyKeyPress } from "./view-state.ts"
+import { initialTerminalViewState, applyKeyPressToTerminalView } from "./view-state.ts"
 
 /** The flags of `troupe top`. */
-export interface TopCommandOptions extends ClusterOptions, ServiceFilterOptions {
+export interface TopCommandOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
 }
 
 /** The additional content and keyboard shortcuts that `troupe lab` adds to the `troupe top` screen. */
-export interface LabScreenExtension {
+export interface LabTerminalUiExtension {
   /** Returns the lab client's latest HTTP results and the lab router's routes. It is called twice a second. */
-  readonly observe: () => Promise<Pick<TopScreenContent, "client" | "routes">>
+  readonly observe: () => Promise<Pick<TerminalUiContent, "client" | "routes">>
   readonly keys: Readonly<Record<string, KeyboardShortcut>>
   /** Lines of text that are always shown above the footer. */
   readonly banner: readonly string[]
@@ -46,20 +46,20 @@ const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000
 
 /** Shows the `troupe top` screen until the user quits or the signal `stopped` is aborted. */
-export async function runTopScreen(
+export async function runTerminalUi(
   options: TopCommandOptions,
   stopped: AbortSignal,
-  lab?: LabScreenExtension,
+  lab?: LabTerminalUiExtension,
 ): Promise<void> {
   const { troupeNamespace: installNamespace, lbClass } = options
   const place = await selectCluster(options)
-  await withCluster(options, async (cluster) => {
+  await withClusterClient(options, async (cluster) => {
     const oldestMs = Date.now() - maxEventAgeMs
     const quit = new AbortController()
     const ended = AbortSignal.any([quit.signal, stopped])
     const { banner = [], hints = [], keys: actions = {} } = lab ?? {}
     const keys = Object.entries(actions).map(([key, { label }]) => [key, label] as const)
-    let content: TopScreenContent = { model: undefined, events: [], keys, banner, hints }
+    let content: TerminalUiContent = { model: undefined, events: [], keys, banner, hints }
     let state = initialTerminalViewState
     let isStale = true
     let timer: NodeJS.Timeout | undefined
@@ -73,11 +73,11 @@ export async function runTopScreen(
         content = { ...content, model: followed.model(), events }
         isStale = false
       }
-      const { lines, from } = renderScreen(content, state, terminal.size())
+      const { lines, from } = renderTerminalUi(content, state, terminal.size())
       state = { ...state, from }
       terminal.draw(lines)
     }
-    function update(change: Partial<TopScreenContent>): void {
+    function update(change: Partial<TerminalUiContent>): void {
       content = { ...content, ...change }
       if (!ended.aborted) timer ??= globalThis.setTimeout(draw, redrawDelayMs)
     }
@@ -85,7 +85,7 @@ export async function runTopScreen(
       isStale = true
       update({})
     }
-    async function keepObserving({ observe }: LabScreenExtension): Promise<void> {
+    async function keepObserving({ observe }: LabTerminalUiExtension): Promise<void> {
       while (!ended.aborted) {
         update(await observe().catch(() => ({})))
         await setTimeout(observeIntervalMs)
@@ -103,7 +103,7 @@ export async function runTopScreen(
       key(key) {
         if (key === "interrupt" || (key === "q" && !state.isTyping)) return quit.abort()
         const action = state.isTyping ? undefined : actions[key]
-        if (action === undefined) state = applyKeyPress(state, key) ?? state
+        if (action === undefined) state = applyKeyPressToTerminalView(state, key) ?? state
         else lastAction = lastAction.then(action.act).catch(describeSystemError).then(showMessage)
         draw()
       },

@@ -1,11 +1,11 @@
 import { styleText } from "node:util"
-import { wrapText, type ColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
-import type { ServiceViewModel, Severity, TimelineEvent, ClusterViewModel } from "../model/view-model.ts"
+import { wrapText, type TableColumnLayout, formatTable, truncateLine } from "../../admin/table.ts"
+import type { ServiceViewModel, DisplaySeverity, TimelineEvent, ClusterViewModel } from "../model/view-model.ts"
 import { formatServiceAge, formatAnnouncingNodes, getServiceStatus } from "./service-text.ts"
-import { matchesFilter, type TerminalViewState } from "./view-state.ts"
+import { matchesTerminalSearchFilter, type TerminalViewState } from "./view-state.ts"
 
 /** Everything that the `troupe top` screen can show. The optional fields are set only by `troupe lab`. */
-export interface TopScreenContent {
+export interface TerminalUiContent {
   /** The state of the cluster. Undefined until the cluster has been read. */
   readonly model: ClusterViewModel | undefined
   /** The recent events, oldest first. */
@@ -39,11 +39,12 @@ interface Frame {
 }
 
 const colors = { good: "green", warn: "yellow", bad: "red" } as const
-const paint = (severity: Severity, text: string) => (severity === "plain" ? text : styleText(colors[severity], text))
+const paint = (severity: DisplaySeverity, text: string) =>
+  severity === "plain" ? text : styleText(colors[severity], text)
 const dim = (text: string) => styleText("dim", text)
 
 /** Renders the screen, exactly as high and at most as wide as the terminal. */
-export function renderScreen(content: TopScreenContent, state: TerminalViewState, size: TerminalSize): Frame {
+export function renderTerminalUi(content: TerminalUiContent, state: TerminalViewState, size: TerminalSize): Frame {
   const { model, banner = [] } = content
   const head = [...renderHeader(model, size.columns), ""]
   const foot = [...banner.map((line) => truncateLine(line, size.columns)), renderFooter(content, state, size.columns)]
@@ -53,7 +54,7 @@ export function renderScreen(content: TopScreenContent, state: TerminalViewState
   return { lines: [...head, ...padded, ...foot].slice(0, size.rows), from }
 }
 
-function renderBody(content: TopScreenContent, state: TerminalViewState, size: TerminalSize): Frame {
+function renderBody(content: TerminalUiContent, state: TerminalViewState, size: TerminalSize): Frame {
   const { model } = content
   if (state.isHelpShown)
     return { lines: renderHelp(content).map((line) => truncateLine(line, size.columns)), from: state.from }
@@ -101,7 +102,7 @@ function renderProblems(
   }))
   const markers = { bad: "! ", warn: "? ", good: "- ", plain: "- " }
   return [...health.problems, ...notes]
-    .filter(({ text }) => matchesFilter(state, text))
+    .filter(({ text }) => matchesTerminalSearchFilter(state, text))
     .flatMap(({ text, severity }) =>
       wrapText(text, width, markers[severity], "  ").map((line) => paint(severity, truncateLine(line, width))),
     )
@@ -111,7 +112,7 @@ function renderProblems(
  * Renders the overview screen. Problems take at most half of the rows, and events at least a tenth. Services fill the other rows.
  */
 function renderOverview(
-  content: TopScreenContent,
+  content: TerminalUiContent,
   model: ClusterViewModel,
   problems: readonly string[],
   state: TerminalViewState,
@@ -128,7 +129,7 @@ function renderOverview(
   }).split("\n")
   const below = routes.length === 0 ? [] : ["", dim(routeHeader), ...routeRows]
   const events = content.events.filter(({ text, details = [] }) =>
-    [text, ...details].some((item) => matchesFilter(state, item)),
+    [text, ...details].some((item) => matchesTerminalSearchFilter(state, item)),
   )
   const reserved = events.length === 0 ? 0 : 1 + Math.min(events.length, Math.ceil(rows / 10))
   const table = renderServiceTable(content, model, state, {
@@ -153,14 +154,14 @@ function renderEvent({ atMs, severity, text, reason }: TimelineEvent, width: num
 
 /** Renders one row for each address. Services with a problem come first. */
 function renderServiceTable(
-  { client }: TopScreenContent,
+  { client }: TerminalUiContent,
   { services, atMs }: ClusterViewModel,
   state: TerminalViewState,
   size: TerminalSize,
 ): Frame {
   const all = services
     .filter(({ key, addresses, layer2, bgp, pool }) =>
-      matchesFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
+      matchesTerminalSearchFilter(state, [key, ...addresses, ...layer2, ...bgp, pool].join(" ")),
     )
     .sort((a, b) => Number(a.problem === undefined) - Number(b.problem === undefined))
     .flatMap((service) =>
@@ -172,7 +173,7 @@ function renderServiceTable(
       from: 0,
     }
   const { visible, from, position } = scroll(all, state.from, Math.max(2, size.rows - 1))
-  const columns: readonly (ColumnLayout & {
+  const columns: readonly (TableColumnLayout & {
     readonly title: string
     readonly cell: (service: ServiceViewModel, ip: string) => string | undefined
   })[] = [
@@ -214,7 +215,7 @@ function scroll<T>(all: readonly T[], wanted: number, count: number) {
   return { visible: all.slice(from, from + count), from, position }
 }
 
-function renderFooter({ keys = [] }: TopScreenContent, state: TerminalViewState, width: number): string {
+function renderFooter({ keys = [] }: TerminalUiContent, state: TerminalViewState, width: number): string {
   if (state.isTyping) return truncateLine(`filter: ${state.filter}▏  Enter: keep  Esc: clear`, width)
   const optional = [
     ...keys.map((key) => key.join(" ")),
@@ -227,7 +228,7 @@ function renderFooter({ keys = [] }: TopScreenContent, state: TerminalViewState,
   return dim(truncateLine(line(), width))
 }
 
-const renderHelp = ({ hints = [] }: TopScreenContent): readonly string[] => [
+const renderHelp = ({ hints = [] }: TerminalUiContent): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",

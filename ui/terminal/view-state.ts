@@ -20,14 +20,14 @@ export const initialTerminalViewState: TerminalViewState = {
 }
 
 /** Returns true if the text contains the filter, ignoring case. */
-export const matchesFilter = ({ filter }: TerminalViewState, text: string): boolean =>
+export const matchesTerminalSearchFilter = ({ filter }: TerminalViewState, text: string): boolean =>
   text.toLowerCase().includes(filter.toLowerCase())
 
 const page = 10
 const maxFilterLength = 60
 
 /** Returns the view settings of `troupe top` after a key press, or undefined if the key has no function. */
-export function applyKeyPress(state: TerminalViewState, key: string): TerminalViewState | undefined {
+export function applyKeyPressToTerminalView(state: TerminalViewState, key: string): TerminalViewState | undefined {
   if (state.isTyping) return editFilter(state, key)
   const scroll = (by: number): TerminalViewState => ({ ...state, from: Math.max(0, state.from + by) })
   switch (key) {

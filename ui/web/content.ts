@@ -5,7 +5,7 @@ import { findLoadBalancerClass } from "../../admin/manifests/load-balancer-class
 import { parseManifests } from "../../admin/manifests/parse.ts"
 import { createServiceExplainer } from "../../admin/planning/explain.ts"
 import { planManifestChanges } from "../../admin/planning/plan.ts"
-import { type ClusterOptions, selectCluster } from "../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, selectCluster } from "../../admin/connect/cluster.ts"
 import { describeBgpSession, listSpeakerBgpSessions } from "../../admin/status/bgp.ts"
 import type { ApiServerClient } from "../../kubernetes/client/cluster.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
@@ -26,7 +26,7 @@ export interface FaultInjector {
  * Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection, and is set only in a
  * lab.
  */
-export interface DashboardApiOptions extends ClusterOptions, ServiceFilterOptions {
+export interface DashboardApiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
   readonly experiments?: FaultInjector

@@ -1,6 +1,6 @@
 import { once } from "node:events"
 import { UserError } from "../../common/user-error.ts"
-import { withCluster } from "../../admin/connect/cluster.ts"
+import { withClusterClient } from "../../admin/connect/cluster.ts"
 import { serviceCollection } from "../../kubernetes/client/collections.ts"
 import { startDashboardApi, type DashboardApiOptions } from "./content.ts"
 import { serveDashboard } from "./server.ts"
@@ -19,7 +19,7 @@ export function runDashboard(
   onListening: (address: string) => void,
   stopped: AbortSignal,
 ): Promise<void> {
-  return withCluster(options, async (cluster) => {
+  return withClusterClient(options, async (cluster) => {
     // Fail early if the cluster is unreachable. After a later outage, the page shows the last known state.
     const listed = await cluster.request({
       verb: "list",

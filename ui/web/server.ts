@@ -12,7 +12,7 @@ import type { ServiceExplanation } from "../../admin/planning/explain.ts"
 import type { ManifestChangePlan } from "../../admin/planning/plan.ts"
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts"
 import { getObjectAt, parseJson } from "../../kubernetes/client/json.ts"
-import { authorizeRequest } from "./guard.ts"
+import { authorizeDashboardRequest } from "./guard.ts"
 import { loadDashboardAssets } from "./page-files.ts"
 import type { InjectableFault, EventTimeline, ClusterViewModel, BgpSessionHistory } from "../model/view-model.ts"
 
@@ -41,7 +41,7 @@ export interface DashboardApiHandlers {
 }
 
 /** A running dashboard server. */
-export interface Dashboard {
+export interface DashboardServer {
   /** The URL, including the token. */
   readonly address: string
   readonly close: () => Promise<void>
@@ -53,7 +53,7 @@ const maxPlanBytes = 8 * 1024 * 1024
  * Serves the web dashboard on the loopback address. Port 0 selects a free port.
  * @throws {UserError} if the port cannot be opened.
  */
-export async function serveDashboard(content: DashboardApiHandlers, port: number): Promise<Dashboard> {
+export async function serveDashboard(content: DashboardApiHandlers, port: number): Promise<DashboardServer> {
   // The access token has 96 bits. That is too many to guess, but the dashboard's URL still fits in 80 columns.
   const token = randomBytes(12).toString("base64url")
   const { files, inlineScript } = loadDashboardAssets()
@@ -82,7 +82,7 @@ export async function serveDashboard(content: DashboardApiHandlers, port: number
       bodies: {
         limitBytes: maxPlanBytes,
         budgetBytes: 2 * maxPlanBytes,
-        refuse: (head) => authorizeRequest(head, boundPort, token),
+        refuse: (head) => authorizeDashboardRequest(head, boundPort, token),
       },
     },
     [

@@ -1,12 +1,16 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import type { NeighborResolutionObservation, NeighborExchange, ProbeResult } from "../../../diagnosis/observations.ts"
+import type {
+  NeighborResolutionObservation,
+  NeighborRequestsAndReplies,
+  ProbeResult,
+} from "../../../diagnosis/observations.ts"
 import { formatMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, parseIp } from "../../../protocols/ip.ts"
 import {
   toProbeFailure,
   type ProbeNetworkInterface,
   type ProbeContext,
-  sleepInProbe,
+  sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
   roundMs,
@@ -68,8 +72,12 @@ async function probeLink(
   resolver: NeighborResolver,
   { subject: { leader }, environment }: ProbeContext,
 ): Promise<NeighborResolutionObservation> {
-  async function collect(target: Ip, sent: SentNeighborRequest, waitMs = replyTimeoutMs): Promise<NeighborExchange> {
-    await sleepInProbe(environment, waitMs)
+  async function collect(
+    target: Ip,
+    sent: SentNeighborRequest,
+    waitMs = replyTimeoutMs,
+  ): Promise<NeighborRequestsAndReplies> {
+    await sleepOnActorClock(environment, waitMs)
     const replies = resolver.replies
       .filter(({ ip, to, atMs }) => ip === target && to === sent.sender && atMs >= sent.atMs)
       .map(({ mac, atMs }) => ({ mac, afterMs: roundMs(atMs - sent.atMs) }))

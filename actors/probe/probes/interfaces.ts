@@ -12,7 +12,7 @@ import {
   type ProbeContext,
   toProbeFailureFromErrno,
   toProbeSuccess,
-  maxNeighborsRead,
+  maxNeighborEntriesToRead,
 } from "../context.ts"
 import { findSourceAddress } from "../resolver.ts"
 
@@ -46,7 +46,7 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
       omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
     )
   }
-  const neighbours = host.neighbours(maxNeighborsRead)
+  const neighbours = host.neighbours(maxNeighborEntriesToRead)
   if (!neighbours.ok) return toProbeFailureFromErrno(neighbours.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))
   const entries = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {

@@ -11,7 +11,7 @@ import {
   toProbeFailure,
   type ProbeNetworkInterface,
   type ProbeContext,
-  sleepInProbe,
+  sleepOnActorClock,
   toProbeFailureFromErrno,
   toProbeSuccess,
 } from "../context.ts"
@@ -59,7 +59,7 @@ export async function probeReturnPath({
   }
   if (arriving.length === 0)
     return toProbeFailure("not-applicable", "no interface that receives client traffic has an IPv4 address")
-  await sleepInProbe(environment, watchedMs)
+  await sleepOnActorClock(environment, watchedMs)
   const reversePathDrops = host.tcpCounters().get(dropCounter) ?? 0
   return toProbeSuccess({ arriving, reversePathDrops, reversePathDropsNow: reversePathDrops - before })
 }

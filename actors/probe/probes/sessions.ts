@@ -18,7 +18,7 @@ import {
   toProbeSuccess,
 } from "../context.ts"
 import { resolveNextHopMac, findNextHopToBgpPeer, type NextHopToBgpPeer, selectSourceAddress } from "../router-path.ts"
-import { findUnconfiguredAddressPair, type SourceDestinationPair } from "../alternate-source.ts"
+import { findAddressPairWithoutBgpNeighbor, type SourceDestinationPair } from "../alternate-source.ts"
 
 const maxSessions = 16
 /** A port on which routers do not listen. */
@@ -72,15 +72,17 @@ async function probePeer(
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),
-    findUnconfiguredAddressPair(path.observation, { source, mac: mac.observation }, context).then(async (pair) => {
-      if (pair === undefined)
-        return toProbeFailure(
-          "not-applicable",
-          "this node has no second source address from which to test the connection to the BGP peer",
-        )
-      const result = await tryPort(pair, port)
-      return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
-    }),
+    findAddressPairWithoutBgpNeighbor(path.observation, { source, mac: mac.observation }, context).then(
+      async (pair) => {
+        if (pair === undefined)
+          return toProbeFailure(
+            "not-applicable",
+            "this node has no second source address from which to test the connection to the BGP peer",
+          )
+        const result = await tryPort(pair, port)
+        return "observation" in result ? toProbeSuccess({ ...result.observation, from: pair.source }) : result
+      },
+    ),
   ])
   return {
     unsigned,

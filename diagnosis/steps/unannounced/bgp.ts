@@ -1,12 +1,12 @@
-import { type BgpReason, describeBgpReason } from "../../../decisions/announcement/bgp.ts"
+import { type BgpAnnouncementReason, describeBgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
 import type { ElectionExclusionReason } from "../../../decisions/announcement/candidates.ts"
 import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
-import type { CauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
+import type { FailureCauseExplanation, DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { findResourceInWrongNamespace } from "../../misplaced.ts"
 import { formatList } from "../../text.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
-import { listBgpReasons } from "./reasons.ts"
+import { listBgpAnnouncementReasons } from "./reasons.ts"
 
 /** Explains why no node announces the Service by BGP. Returns undefined if the decisions give no reason. */
 export function explainNoBgpAnnouncement(
@@ -14,10 +14,10 @@ export function explainNoBgpAnnouncement(
   verdicts: readonly AnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool, announced } = input
-  const reasons = verdicts.flatMap(listBgpReasons)
+  const reasons = verdicts.flatMap(listBgpAnnouncementReasons)
   const advertisements = pool?.bgpAdvertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
-  const find = (...rules: readonly BgpReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
+  const find = (...rules: readonly BgpAnnouncementReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
   if (find("advertised") !== undefined)
     return { ...explainMissingPeer(input), measured: "no node has a BGP peer for the route" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
@@ -25,12 +25,12 @@ export function explainNoBgpAnnouncement(
     return {
       cause: "advertisements-conflict",
       reason: "two BGPAdvertisements contradict each other",
-      measured: describeBgpReason(conflict),
+      measured: describeBgpAnnouncementReason(conflict),
       fix: [{ text: "Set the conflicting attribute to the same value in both BGPAdvertisements", run: edit }],
     }
   const ineligible = new Map<string, ElectionExclusionReason>()
   for (const [node, verdict] of announced.verdicts)
-    for (const reason of listBgpReasons(verdict))
+    for (const reason of listBgpAnnouncementReasons(verdict))
       if (reason.rule === "node-ineligible") ineligible.set(node, reason.reason)
       else if (reason.rule === "no-local-endpoints") ineligible.set(node, "no-local-endpoint")
       else if (reason.rule === "no-advertisement-covers-node" && advertisements.length > 0)
@@ -40,13 +40,13 @@ export function explainNoBgpAnnouncement(
     return {
       cause: "advertisement-for-other-services",
       reason: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
-      measured: describeBgpReason(others),
+      measured: describeBgpAnnouncementReason(others),
       fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }
 
-function explainMissingPeer(input: DiagnosisInput): CauseExplanation {
+function explainMissingPeer(input: DiagnosisInput): FailureCauseExplanation {
   const { pool, peers, installNamespace } = input
   const [dangling] = (pool?.bgpAdvertisements ?? []).flatMap(({ name, peers: named }) =>
     named.filter((peer) => !peers.includes(peer)).map((peer) => ({ name, peer })),

@@ -1,16 +1,19 @@
-import { describeLayer2Reason, type Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import {
+  describeLayer2AnnouncementReason,
+  type Layer2AnnouncementReason,
+} from "../../../decisions/announcement/layer2-reasons.ts"
 import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 import type { DiagnosisFinding } from "../../diagnosis.ts"
 import type { DiagnosisInput } from "../../input.ts"
 import { formatList } from "../../text.ts"
 import { describeMissingInterface } from "../interfaces.ts"
 import { explainIneligibleNodes } from "./nodes.ts"
-import { listLayer2Reasons } from "./reasons.ts"
+import { listLayer2AnnouncementReasons } from "./reasons.ts"
 
 /** Explains the failure if the node elected for layer 2 has none of the interfaces that the L2Advertisements name. */
 export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFinding, "effect"> | undefined {
   const found = [...input.announced.verdicts].flatMap(([node, verdict]) =>
-    listLayer2Reasons(verdict).flatMap((reason) =>
+    listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
       reason.rule === "interfaces-missing" ? [{ node, missing: reason.interfaces }] : [],
     ),
   )[0]
@@ -25,8 +28,8 @@ export function explainNoLayer2Announcement(
   verdicts: readonly AnnouncementVerdict[],
 ): Omit<DiagnosisFinding, "effect"> | undefined {
   const { installNamespace, pool } = input
-  const reasons = verdicts.flatMap(listLayer2Reasons)
-  const findReason = (rule: Layer2Reason["rule"]) => reasons.find((reason) => reason.rule === rule)
+  const reasons = verdicts.flatMap(listLayer2AnnouncementReasons)
+  const findReason = (rule: Layer2AnnouncementReason["rule"]) => reasons.find((reason) => reason.rule === rule)
   const advertisements = pool?.l2Advertisements.map(({ name }) => name) ?? []
   const edit = `kubectl -n ${installNamespace} edit l2advertisement ${advertisements[0] ?? ""}`
   const shared = findReason("shared-ip-with-service-selector")
@@ -34,7 +37,7 @@ export function explainNoLayer2Announcement(
     return {
       cause: "shared-address-and-service-selectors",
       reason: "it shares its address, and its L2Advertisement has serviceSelectors",
-      measured: describeLayer2Reason(shared),
+      measured: describeLayer2AnnouncementReason(shared),
       evidence: [
         "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
       ],
@@ -48,7 +51,7 @@ export function explainNoLayer2Announcement(
     return {
       cause: "no-local-endpoint",
       reason: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
-      measured: describeLayer2Reason(lacking),
+      measured: describeLayer2AnnouncementReason(lacking),
       fix: [
         {
           text: `Run the Pods on the same nodes as those of ${formatList(lacking.services)}, or use separate addresses`,
@@ -60,7 +63,7 @@ export function explainNoLayer2Announcement(
     return {
       cause: "advertisement-for-other-services",
       reason: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
-      measured: describeLayer2Reason(others),
+      measured: describeLayer2AnnouncementReason(others),
       fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
     }
   const dropped = new Map(
@@ -72,7 +75,7 @@ export function explainNoLayer2Announcement(
     return {
       cause: "advertisement-for-no-node",
       reason: `L2Advertisement ${formatList(advertisements)} selects no node that has a speaker`,
-      measured: describeLayer2Reason(uncovered),
+      measured: describeLayer2AnnouncementReason(uncovered),
       fix: [
         { text: "Correct nodeSelectors", run: edit },
         { text: "Show the labels of the nodes", run: "kubectl get nodes --show-labels" },

@@ -1,22 +1,25 @@
-import type { BgpReason } from "../../../decisions/announcement/bgp.ts"
-import type { Layer2Reason } from "../../../decisions/announcement/layer2-reasons.ts"
+import type { BgpAnnouncementReason } from "../../../decisions/announcement/bgp.ts"
+import type { Layer2AnnouncementReason } from "../../../decisions/announcement/layer2-reasons.ts"
 import type { AnnouncementVerdict } from "../../../decisions/announcement/service.ts"
 
 /**
  * Returns the reasons why a node does or does not announce a Service by layer 2. The list is empty if the Service cannot be
  * announced at all, for example because it has no address.
  */
-export const listLayer2Reasons = (verdict: AnnouncementVerdict | undefined): readonly Layer2Reason[] =>
+export const listLayer2AnnouncementReasons = (
+  verdict: AnnouncementVerdict | undefined,
+): readonly Layer2AnnouncementReason[] =>
   verdict?.decision.kind === "considered" ? verdict.decision.layer2.reasons : []
 /**
  * Returns the reasons why a node does or does not announce a Service by BGP. The list is empty if the Service cannot be announced
  * at all, for example because it has no address.
  */
-export const listBgpReasons = (verdict: AnnouncementVerdict | undefined): readonly BgpReason[] =>
-  verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : []
+export const listBgpAnnouncementReasons = (
+  verdict: AnnouncementVerdict | undefined,
+): readonly BgpAnnouncementReason[] => (verdict?.decision.kind === "considered" ? verdict.decision.bgp.reasons : [])
 
 /** Returns the nodes that can announce the Service by layer 2. The elected node comes first, then the standbys in order. */
 export const listElectionCandidates = (verdict: AnnouncementVerdict | undefined): readonly string[] =>
-  listLayer2Reasons(verdict).flatMap((reason) =>
+  listLayer2AnnouncementReasons(verdict).flatMap((reason) =>
     reason.rule === "election" ? reason.candidates.map(({ node }) => node) : [],
   )

@@ -7,7 +7,7 @@ import type {
 } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { type ResourceCollection, metallbCollection } from "../collections.ts"
+import { type ApiResourceCollection, metallbCollection } from "../collections.ts"
 import type { Informer } from "../informer.ts"
 import type { JsonObject } from "../json.ts"
 import type { ApiClientLogger } from "../log.ts"
@@ -24,7 +24,7 @@ export const configurationCollections = (namespace: string) =>
     bfdProfiles: metallbCollection(namespace, "bfdprofiles", "BFDProfile"),
   }) satisfies Record<
     Exclude<keyof ConfigurationFacts, "nodes" | "namespaces" | "passwordSecrets">,
-    ResourceCollection<ConfigurationKind>
+    ApiResourceCollection<ConfigurationKind>
   >
 
 type Resources = ReturnType<typeof configurationCollections>
@@ -34,7 +34,7 @@ export type ConfigurationInformers = { readonly [K in keyof Resources]: Informer
  * Returns a function that parses a custom resource for the informer cache. If an object violates the schema, the function logs
  * the errors and returns the last valid version.
  */
-export function createCustomResourceParser({ kind }: ResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
+export function createCustomResourceParser({ kind }: ApiResourceCollection<ConfigurationKind>, log: ApiClientLogger) {
   return (object: JsonObject, previous: ResourceFacts | undefined): ResourceFacts | undefined => {
     const facts = toResourceFacts(object, kind)
     if (facts.ok) return facts.value

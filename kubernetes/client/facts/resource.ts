@@ -3,8 +3,8 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { ok } from "../../../common/result.ts"
 import type { ResourceFacts } from "../../../config/facts.ts"
 import type { ConfigurationKind } from "../../../config/validation-error.ts"
-import { type SchemaProblem, validateSchema } from "../../../config/resources/check.ts"
-import { specSchemas } from "../../../config/resources/specs.ts"
+import { type SchemaViolation, validateSchema } from "../../../config/resources/check.ts"
+import { specSchemasByKind } from "../../../config/resources/specs.ts"
 import { type JsonObject, getObjectAt, asStringMap, asString } from "../json.ts"
 
 /**
@@ -16,10 +16,10 @@ export function toResourceFacts(
   kind: ConfigurationKind,
 ):
   | { readonly ok: true; readonly value: ResourceFacts }
-  | { readonly ok: false; readonly name: string; readonly error: readonly SchemaProblem[] } {
+  | { readonly ok: false; readonly name: string; readonly error: readonly SchemaViolation[] } {
   const metadata = getObjectAt(object, "metadata")
   const name = asString(metadata["name"])
-  const spec = validateSchema(specSchemas[kind], object["spec"] ?? {}, "spec")
+  const spec = validateSchema(specSchemasByKind[kind], object["spec"] ?? {}, "spec")
   if (!spec.ok) return { ...spec, name }
   const own = Object.entries(asStringMap(metadata["annotations"])).filter(([key]) => key.startsWith(`${apiGroup}/`))
   const annotations = own.length > 0 ? Object.fromEntries(own) : undefined

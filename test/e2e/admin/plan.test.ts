@@ -28,8 +28,8 @@ test("real speakers and a real router behave as explain and plan predict", async
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.addService(lab, "web")
-    const shop = await actions.addService(lab, "shop", "routed")
+    const web = await actions.createLabService(lab, "web")
+    const shop = await actions.createLabService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForBgpRoute(lab, `${shop}/32`, names)

@@ -1,6 +1,11 @@
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
-import { addService, applyLabPoolsAndPeer, waitForArpReply, waitForGossipConvergence } from "../../../lab/actions.ts"
+import {
+  createLabService,
+  applyLabPoolsAndPeer,
+  waitForArpReply,
+  waitForGossipConvergence,
+} from "../../../lab/actions.ts"
 import { startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -13,7 +18,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
   const lab = await startLab(createLabLayout(`capture-${process.pid}`, 2), { report: () => undefined })
   t.teardown(() => lab.stop())
   await applyLabPoolsAndPeer(lab)
-  const ip = await addService(lab, "web")
+  const ip = await createLabService(lab, "web")
   await waitForGossipConvergence(lab)
   const leader = await waitForArpReply(lab, ip)
   const read = (file: string, filter: string): string =>
@@ -60,7 +65,7 @@ live("capture records an ARP request and reply on the announcing node, and BGP m
     await capture(
       "router",
       (bgp) => read(bgp, "tcp port 179").includes("BGP"),
-      () => addService(lab, "shop", "routed"),
+      () => createLabService(lab, "shop", "routed"),
     )
 })
 

@@ -1,6 +1,6 @@
 import ava, { type ExecutionContext } from "ava"
 import * as actions from "../../../lab/actions.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
+import { labInstallNamespace } from "../../../lab/objects.ts"
 import { buildTroupeCommand } from "../../../lab/processes.ts"
 import { runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -8,7 +8,7 @@ import { UserError } from "../../../common/user-error.ts"
 import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
 import dashboard from "../../../deploy/chart/files/dashboard.json" with { type: "json" }
-import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
+import { waitForResponsesFromAllNodes } from "../../../dev-cluster/demo.ts"
 import { frrK8sBuild, frrSidecar, kubernetesBuild } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { assertExitCode, diagnoseHealthyServices } from "./diagnose.ts"
@@ -17,7 +17,7 @@ import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirem
 import { startPrometheus } from "./prometheus.ts"
 import {
   type HttpPollingClient,
-  reusesFailedSourcePort,
+  hasSourcePortOfFailedRequest,
   startHttpPollingClient,
 } from "../../../dev-cluster/polling-client.ts"
 import {
@@ -67,7 +67,7 @@ test("on a real cluster, the Pods of every node serve a Service over IPv4 and IP
   await cluster.apply([buildDemoDeployment(cluster.layout.nodes.length)])
   await applyLabConfiguration(cluster)
   web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
   log(`${web.ipv4} and ${web.ipv6} are answered`)
   t.pass()
 })
@@ -76,7 +76,7 @@ test("the webhook rejects a pool that overlaps another", 1, async (t) => {
   const pool = {
     apiVersion: "metallb.io/v1beta1",
     kind: "IPAddressPool",
-    metadata: { name: "twice", namespace: systemNamespace },
+    metadata: { name: "twice", namespace: labInstallNamespace },
     spec: { addresses: ["192.0.2.200/32"] },
   }
   const refused = await t.throwsAsync(cluster.apply([pool]), { instanceOf: UserError })
@@ -88,13 +88,13 @@ test("the router has a route to each node, and `troupe status` in a speaker's Po
   shop = await createDemoService(cluster, "shop", "routed")
   await actions.waitForBgpRoute(cluster, `${shop.ipv4}/32`, names)
   await actions.waitForBgpRoute(cluster, `${shop.ipv6}/128`, names)
-  for (const ip of [shop.ipv4, shop.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [shop.ipv4, shop.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
   t.regex(await runTroupeCliInSpeakerPod(cluster, "status", "bgp"), /192\.0\.2\.1\b.*established/i)
 })
 
 test("a speaker's token writes only its own node's report, and capture needs an RBAC permission", 2, async (t) => {
   const kubectl = async (line: string) =>
-    (await cluster.kubectl([`--namespace=${systemNamespace}`, ...line.split(" ")])).trim()
+    (await cluster.kubectl([`--namespace=${labInstallNamespace}`, ...line.split(" ")])).trim()
   const pod = await kubectl(
     "get pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-1 -o jsonpath={.items[0].metadata.name}",
   )
@@ -104,7 +104,7 @@ test("a speaker's token writes only its own node's report, and capture needs an 
     const input = JSON.stringify({
       apiVersion: "troupe.dev/v1beta1",
       kind: "SilentNodeReport",
-      metadata: { name, namespace: systemNamespace },
+      metadata: { name, namespace: labInstallNamespace },
       spec,
     })
     return cluster
@@ -157,7 +157,7 @@ test("open connections survive a crash of the announcing speaker", 2, async (t) 
   const { out, error } = await inNamespace(cluster.layout.client.namespace, ...client)
   t.is(out.trim(), "12", error)
   await pollUntil("a new speaker", 60_000, async () => ((await findSpeaker()) ?? pid) !== pid)
-  await actions.waitForNodeToAnswer(cluster, web.ipv4, leader)
+  await actions.waitForArpReplyFromNode(cluster, web.ipv4, leader)
   await pollUntil("a healthy cluster", 60_000, () => didCommandSucceed(runTroupeCliInSpeakerPod(cluster, "status")))
 })
 
@@ -268,7 +268,7 @@ test(
       await actions.waitForArpReply(cluster, web.ipv4, { not: leader })
       await new Promise((resolve) => setTimeout(resolve, 10_000))
     })
-    const failed = (client?.failed() ?? []).filter((one, _, all) => !reusesFailedSourcePort(one, all))
+    const failed = (client?.failed() ?? []).filter((one, _, all) => !hasSourcePortOfFailedRequest(one, all))
     const lastFailureMs = Math.max(0, ...failed.map(({ atMs }) => atMs - offMs))
     t.log(`${client?.summary()}, the last one ${lastFailureMs.toFixed(0)} ms after the power went`)
     t.true(lastFailureMs < 5_000, "Kubernetes alone takes 40 s to take the dead node's Pods out of the Service")

@@ -4,11 +4,11 @@ import path from "node:path"
 import ava, { type ExecutionContext } from "ava"
 import { excludeFromLoadBalancersLabel } from "../../../decisions/announcement/node-eligibility.ts"
 import { getImageName } from "../../../deploy/image/image.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
+import { labInstallNamespace } from "../../../lab/objects.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { didCommandSucceed } from "../../../dev-cluster/administrator.ts"
 import { type DevCluster, startDevCluster } from "../../../dev-cluster/cluster.ts"
-import { waitForAllBackends } from "../../../dev-cluster/demo.ts"
+import { waitForResponsesFromAllNodes } from "../../../dev-cluster/demo.ts"
 import { findMissingDevClusterRequirements } from "../../../dev-cluster/requirements.ts"
 import { startHttpPollingClient } from "../../../dev-cluster/polling-client.ts"
 import {
@@ -27,7 +27,7 @@ import { troupe } from "../../support/lab/support.ts"
 
 const deploy = new URL("../../../deploy/", import.meta.url).pathname
 const chart = `${deploy}chart`
-const release = ["metallb", "--namespace", systemNamespace]
+const release = ["metallb", "--namespace", labInstallNamespace]
 const waiting = ["--wait", "--timeout=150s"]
 /** The user's resources, which an install, an upgrade or an uninstall must not change. */
 const kept = "ipaddresspools,l2advertisements,bgppeers,bgpadvertisements,frrconfigurations"
@@ -55,7 +55,7 @@ ava.after.always("the cluster is taken down", () => cluster?.stop())
 const helm = (command: string, ...args: readonly string[]) =>
   cluster.helm([command, ...release, ...args], { timeoutMs: 180_000 })
 
-const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", systemNamespace, ...args])
+const inSystem = (...args: readonly string[]) => cluster.kubectl(["--namespace", labInstallNamespace, ...args])
 const runTroupe = (...args: readonly string[]) => troupe([...args, `--kubeconfig=${cluster.kubeconfig}`]).ended
 
 /** Returns the names and contents of the user's objects, without server-managed counters. */
@@ -95,13 +95,13 @@ test("a release with MetalLB's names, labels, selectors and definitions is insta
     {
       apiVersion: "frrk8s.metallb.io/v1beta1",
       kind: "FRRConfiguration",
-      metadata: { name: "own", namespace: systemNamespace },
+      metadata: { name: "own", namespace: labInstallNamespace },
       spec: { bgp: { routers: [{ asn: 64_512 }] } },
     },
   ])
   await applyLabConfiguration(cluster)
   web = await createDemoService(cluster, "web")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
   objects = await objectsOfTheUser()
   t.regex(objects, /FRRConfiguration +own/)
 })
@@ -163,7 +163,7 @@ test("migrate check names what a customized MetalLB 0.13 would lose, and Helm ac
 
   await helm("rollback", "1")
   await waitForSpeakerRollout(cluster)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
 })
 
 test("config check and plan find the installation, and report a file that names another namespace", async (t) => {
@@ -185,7 +185,7 @@ test("--reuse-values would leave out our defaults: the chart says what to use in
 test("helm upgrade puts Troupe in its place: no request and no object is lost", async (t) => {
   await nothingIsLost(t, () => helm("upgrade", chart, "--reset-then-reuse-values", ...waiting))
   const output = "--output=jsonpath={..metadata.labels.helm\\.sh/chart}"
-  const charts = await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets,deployments", output])
+  const charts = await cluster.kubectl(["--namespace", labInstallNamespace, "get", "daemonsets,deployments", output])
   t.regex(charts, /^troupe-\S+ troupe-\S+$/)
 })
 
@@ -212,7 +212,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
   const before = { web, objects }
   await helm("upgrade", parentChart("metallb", metallb), "--set", `metallb.x-image=${metallbImage}`, ...waiting)
   web = await createDemoService(cluster, "of-parent", "parent")
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
   objects = await objectsOfTheUser()
   const addresses = await addressesOfServices()
 
@@ -229,7 +229,7 @@ test("as a subchart: migrate check says to change the dependency, and nothing is
     await helm("upgrade", parentChart("troupe", chart), ...waiting)
     await waitForSpeakerRollout(cluster)
     t.regex(
-      await cluster.kubectl(["--namespace", systemNamespace, "get", "daemonsets", "--output=yaml"]),
+      await cluster.kubectl(["--namespace", labInstallNamespace, "get", "daemonsets", "--output=yaml"]),
       /--ignore-exclude-lb/,
     )
     await helm("rollback", ...waiting)
@@ -245,7 +245,7 @@ test("helm uninstall leaves definitions and objects; helm install takes them ove
   await helm("uninstall", "--wait")
   t.is(await objectsOfTheUser(), objects)
   await helm("install", chart, ...waiting)
-  for (const ip of [web.ipv4, web.ipv6]) await waitForAllBackends(cluster, ip)
+  for (const ip of [web.ipv4, web.ipv6]) await waitForResponsesFromAllNodes(cluster, ip)
   t.is(await objectsOfTheUser(), objects)
 })
 
@@ -261,7 +261,7 @@ async function expectWorkingService(t: ExecutionContext): Promise<void> {
   await pollUntil("the pool", 60_000, () => didCommandSucceed(inSystem("get", "ipaddresspool", "from-values")))
   const { ipv4 } = await createDemoService(cluster, "web")
   t.is(ipv4, "192.0.2.240")
-  await waitForAllBackends(cluster, ipv4)
+  await waitForResponsesFromAllNodes(cluster, ipv4)
 }
 
 test("helm install with addresses gives a working load balancer on a cluster without the CRDs", async (t) => {

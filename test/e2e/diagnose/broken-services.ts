@@ -1,7 +1,7 @@
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import type { LabLayout } from "../../../lab/layout.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
+import { labInstallNamespace } from "../../../lab/objects.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 
 /** A Service that is broken by its configuration. Services that must get an address first have names that sort first. */
@@ -15,7 +15,7 @@ export interface BrokenService {
 const custom = (kind: string, name: string, spec: unknown, version = "v1beta1"): LabKubernetesObject => ({
   apiVersion: `metallb.io/${version}`,
   kind,
-  metadata: { name, namespace: systemNamespace },
+  metadata: { name, namespace: labInstallNamespace },
   spec,
 })
 
@@ -237,7 +237,7 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
         pool("contradiction", "198.51.100.130/32"),
         ...[100, 200].map((localPref) => ({
           ...bgp("contradiction", { localPref, serviceSelectors: [{ matchLabels: { tier: "both" } }] }),
-          metadata: { name: `preference-${localPref}`, namespace: systemNamespace },
+          metadata: { name: `preference-${localPref}`, namespace: labInstallNamespace },
         })),
         service("contradiction", { labels: { tier: "both" }, annotations: { "address-pool": "contradiction" } }),
       ],

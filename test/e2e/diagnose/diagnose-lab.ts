@@ -1,12 +1,12 @@
 import { diagnoseServices } from "../../../admin/diagnose/diagnose-services.ts"
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts"
 import type { Lab } from "../../../lab/lab.ts"
-import { systemNamespace } from "../../../lab/objects.ts"
+import { labInstallNamespace } from "../../../lab/objects.ts"
 
 /** Diagnoses one Service of a lab, or all. `from` is a client's address. */
 export const diagnoseLab = (lab: Lab, service?: string, from?: string): Promise<readonly Diagnosis[]> =>
   diagnoseServices(service, {
     lab: lab.layout.name,
-    troupeNamespace: systemNamespace,
+    troupeNamespace: labInstallNamespace,
     ...(from !== undefined && { from }),
   })

@@ -22,8 +22,8 @@ test("diagnose names each injected fault", async (t) => {
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.addService(lab, "web")
-    const shop = await actions.addService(lab, "shop", "routed")
+    const web = await actions.createLabService(lab, "web")
+    const shop = await actions.createLabService(lab, "shop", "routed")
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
     const withoutReply = await withoutReplies(lab)
@@ -36,7 +36,7 @@ test("diagnose names each injected fault", async (t) => {
 
 /** Creates a Service whose ARP replies are dropped. Returns a function that waits for its Reachable condition. */
 async function withoutReplies(lab: Lab): Promise<() => Promise<string>> {
-  const address = await actions.addService(lab, "unheard")
+  const address = await actions.createLabService(lab, "unheard")
   await actions.waitForArpReply(lab, address)
   const drops = `arp operation reply arp saddr ip ${address} drop`
   await rule(lab.layout.switch, "bridge", "forward", drops, "unheard").inject()

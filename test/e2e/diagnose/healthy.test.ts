@@ -8,7 +8,7 @@ import type { LabKubernetesObject } from "../../../lab/kube.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLayer2Pool, buildService, systemNamespace } from "../../../lab/objects.ts"
+import { buildLayer2Pool, buildLabServiceManifest, labInstallNamespace } from "../../../lab/objects.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { podGateway } from "../../support/cli/pod-gateway.ts"
@@ -26,8 +26,8 @@ test("diagnose raises no alarm on a healthy single node", async (t) => {
   const lab = await startLab(createLabLayout(`alone${process.pid}`, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyLabPoolsAndPeer(lab)
-    await actions.waitForArpReply(lab, await actions.addService(lab, "web"))
-    await actions.waitForBgpRoute(lab, `${await actions.addService(lab, "shop", "routed")}/32`, ["node-1"])
+    await actions.waitForArpReply(lab, await actions.createLabService(lab, "web"))
+    await actions.waitForBgpRoute(lab, `${await actions.createLabService(lab, "shop", "routed")}/32`, ["node-1"])
     await isQuiet(t, lab, 2)
   } finally {
     await lab.stop()
@@ -40,9 +40,9 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.addService(lab, "web")
-    const shop = await actions.addService(lab, "shop", "routed")
-    await actions.addDualStackService(lab, "pair")
+    const web = await actions.createLabService(lab, "web")
+    const shop = await actions.createLabService(lab, "shop", "routed")
+    await actions.createDualStackLabService(lab, "pair")
     await actions.waitForArpReply(lab, web)
     const nodes = lab.layout.nodes.map(({ name }) => name)
     await actions.waitForBgpRoute(lab, `${shop}/32`, nodes)
@@ -61,13 +61,15 @@ test("diagnose raises no alarm for varied Services on three nodes, before and af
     await isQuiet(t, lab, all, [`the speaker on ${leader} did not respond`])
     lab.startSpeaker(leader)
     await actions.waitForGossipConvergence(lab)
-    await actions.waitForNodeToAnswer(lab, web, leader)
+    await actions.waitForArpReplyFromNode(lab, web, leader)
 
     const routes = Array.from({ length: 231 }, (_, i) => `route replace local 192.0.2.${20 + i} dev lo`)
     const ours = routes.filter((route) => !route.includes(lab.layout.client.address))
     for (const { namespace } of lab.layout.nodes) await runIpBatch(namespace, ours)
     for (const object of buildLayer2Pool("wide", wide)) await lab.kube.apply(object)
-    await Promise.all(Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildService(`many-${i}`, "wide"))))
+    await Promise.all(
+      Array.from({ length: 42 - all }, (_, i) => lab.kube.apply(buildLabServiceManifest(`many-${i}`, "wide"))),
+    )
     await lastIsDead(t, lab)
   } finally {
     await lab.stop()
@@ -102,7 +104,7 @@ const command = fileURLToPath(new URL("../../../cli/main.ts", import.meta.url))
 async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
   const troupe = (...args: readonly string[]) =>
     runProgram(process.execPath, [command, ...args, "--lab", lab.layout.name], { timeoutMs: 90_000 })
-  const dead = await actions.addService(lab, "zulu")
+  const dead = await actions.createLabService(lab, "zulu")
   await actions.waitForArpReply(lab, dead)
   for (const node of lab.layout.nodes) await rule(node, "inet", "input", `ip daddr ${dead} drop`).inject()
   const runs = [
@@ -125,7 +127,7 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
     t.regex(ran.out + ran.error, text)
     t.is(ran.code, code, args.join(" "))
   }
-  await lab.kube.apply(buildService("pending", "missing"))
+  await lab.kube.apply(buildLabServiceManifest("pending", "missing"))
   const status = await troupe("status")
   t.regex(status.out, /^1 problem found:\n {2}default\/pending has no address/)
   t.is(status.code, 2)
@@ -134,12 +136,12 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
 /** Returns two Services that share an address, and one with the traffic policy Local. */
 function otherShapes(): readonly LabKubernetesObject[] {
   const sharing = (name: string, protocol: "TCP" | "UDP"): LabKubernetesObject => {
-    const one = buildService(name)
+    const one = buildLabServiceManifest(name)
     const annotations = { "metallb.io/allow-shared-ip": "one", "metallb.io/loadBalancerIPs": "192.0.2.219" }
     const ports = [{ name: "http", port: protocol === "TCP" ? 80 : 53, protocol }]
     return { ...one, metadata: { ...one.metadata, annotations }, spec: { ...(one["spec"] as object), ports } }
   }
-  const local = buildService("local")
+  const local = buildLabServiceManifest("local")
   return [
     sharing("shares", "TCP"),
     sharing("shares-too", "UDP"),
@@ -152,7 +154,8 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   const gateway = await podGateway(lab.kube.url, "a-token")
   const kubeconfigFile = `${temporaryDirectory()}/kubeconfig`
   fs.writeFileSync(kubeconfigFile, kubeconfig(gateway.url, { user: { token: "a-token" } }))
-  const runDiagnose = () => diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: systemNamespace })
+  const runDiagnose = () =>
+    diagnoseServices("web", { kubeconfig: kubeconfigFile, troupeNamespace: labInstallNamespace })
   try {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")

@@ -2,8 +2,8 @@ import fs from "node:fs"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import type { Lab } from "../../../lab/lab.ts"
 import type { LabHost } from "../../../lab/layout.ts"
-import { routerAsn } from "../../../lab/layout.ts"
-import { buildService, systemNamespace } from "../../../lab/objects.ts"
+import { labRouterAsn } from "../../../lab/layout.ts"
+import { buildLabServiceManifest, labInstallNamespace } from "../../../lab/objects.ts"
 import { runProgram } from "../../../lab/run.ts"
 
 /** A fault that affects the whole lab. Each one is repaired before the next is injected. */
@@ -77,7 +77,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
   }
   const peer = (spec: object) => () =>
-    patch(`/apis/metallb.io/v1beta2/namespaces/${systemNamespace}/bgppeers/router`, { spec })
+    patch(`/apis/metallb.io/v1beta2/namespaces/${labInstallNamespace}/bgppeers/router`, { spec })
   const eachNode = (change: object) => async () => {
     for (const { name } of nodes) await patch(`/api/v1/nodes/${name}`, change)
   }
@@ -218,7 +218,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the AS numbers do not match$/,
       inject: peer({ peerASN: 64999 }),
       repair: async () => {
-        await peer({ peerASN: routerAsn })()
+        await peer({ peerASN: labRouterAsn })()
         await restartSession()
       },
     },
@@ -288,7 +288,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
       line: /^has no address: no controller is running$/,
       inject: async () => {
         await lab.processes.kill("controller")
-        await lab.kube.apply(buildService("late"))
+        await lab.kube.apply(buildLabServiceManifest("late"))
       },
     },
     "no speaker": {

@@ -29,7 +29,7 @@ test("each reported fault gets the right verdict in the first run", async (t) =>
     await build(scenario)
   }
   // The daemons handle changes in order, so they have seen all faults when they announce this Service.
-  const last = await actions.addService(lab, "contested", "routed")
+  const last = await actions.createLabService(lab, "contested", "routed")
   await actions.waitForBgpRoute(
     lab,
     `${last}/32`,

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import path from "node:path"
 import test from "ava"
 import { build } from "esbuild"
-import { buildImage } from "../../../deploy/image/image.ts"
+import { buildContainerImage } from "../../../deploy/image/image.ts"
 import { imageEntrypoint } from "../../../deploy/image/program.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { namespaces } from "../../support/prerequisites.ts"
@@ -21,14 +21,14 @@ let digest = ""
 
 test.before(async (t) => {
   t.timeout(600_000, "the first build on a machine fetches packages and compresses Node")
-  digest = (await buildImage(archive)).digest
+  digest = (await buildContainerImage(archive)).digest
   for (const architecture of ["amd64", "arm64"] as const) unpack(archive, architecture, roots[architecture])
 })
 test.after.always(() => fs.rmSync(directory, { recursive: true, force: true }))
 
 live("two builds of the image are byte-identical", async (t) => {
   const again = path.join(directory, "again.tar")
-  t.is((await buildImage(again)).digest, digest)
+  t.is((await buildContainerImage(again)).digest, digest)
   t.true(fs.readFileSync(again).equals(fs.readFileSync(archive)))
 })
 

@@ -15,7 +15,7 @@ test("arping gets exactly one MAC for each address; after kill -9 of the leader'
     await actions.waitForGossipConvergence(lab)
     const leaders = new Map<string, string>()
     for (const name of ["web", "mail", "files"]) {
-      const ip = await actions.addService(lab, name)
+      const ip = await actions.createLabService(lab, name)
       const leader = await actions.waitForArpReply(lab, ip)
       // Each of three broadcasts gets one reply, all from the same node.
       t.deepEqual(await arping(lab, ip, 3), [leader, leader, leader], ip)

@@ -18,7 +18,7 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
   const lab = await startLab(createLabLayout(name, 1), { report: (line) => t.log(line) })
   try {
     await actions.applyLabPoolsAndPeer(lab)
-    const web = await actions.addService(lab, "web")
+    const web = await actions.createLabService(lab, "web")
     t.is(await actions.waitForArpReply(lab, web), "node-1")
     const file = path.join(directory, "lab.tar.gz")
     const { code, out } = await troupe(["collect", "--lab", name, "--out", file, "--local"]).ended

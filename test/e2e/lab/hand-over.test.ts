@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises"
 import { load } from "../../support/lab/load.ts"
 import { requestDrain, fetchSpeakerStatus } from "../../../admin/connect/debug-client.ts"
 import {
-  addService,
+  createLabService,
   applyLabPoolsAndPeer,
   waitForArpReply,
   waitForBgpRoute,
@@ -21,7 +21,7 @@ test("no new request is lost under load when the leader is drained and its succe
   const lab = await startLab(createLabLayout(`handover${process.pid}`, 3), { report: () => undefined })
   try {
     await applyLabPoolsAndPeer(lab)
-    const [ip, routed] = [await addService(lab, "web"), `${await addService(lab, "routed", "routed")}/32`]
+    const [ip, routed] = [await createLabService(lab, "web"), `${await createLabService(lab, "routed", "routed")}/32`]
     await waitForGossipConvergence(lab)
     const leader = await waitForArpReply(lab, ip)
     const others = lab.layout.nodes.map(({ name }) => name).filter((name) => name !== leader)

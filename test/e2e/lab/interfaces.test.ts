@@ -3,7 +3,7 @@ import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { type LabHost, createLabLayout } from "../../../lab/layout.ts"
-import { speakerSelector, systemNamespace } from "../../../lab/objects.ts"
+import { speakerSelector, labInstallNamespace } from "../../../lab/objects.ts"
 import type { SupervisedProgram } from "../../../lab/processes.ts"
 import { runIpBatch, runProgram } from "../../../lab/run.ts"
 import { pollUntil } from "../../../lab/wait.ts"
@@ -42,7 +42,7 @@ test(`after a take-over, the address is answered only on the interfaces of its a
       start(host)
     }
     await configure(lab)
-    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.addService(lab, name)))
+    const ips = await Promise.all(["a", "b", "c", "d", "e", "f"].map((name) => actions.createLabService(lab, name)))
     const macs = await macsOn(lab)
 
     /** Waits until each address is answered according to its leader's advertisement, three times in a row. */
@@ -143,7 +143,7 @@ async function configure(lab: Lab): Promise<void> {
     lab.kube.apply({
       apiVersion: "metallb.io/v1beta1",
       kind,
-      metadata: { name, namespace: systemNamespace },
+      metadata: { name, namespace: labInstallNamespace },
       spec,
     })
   await object("IPAddressPool", "segment", { addresses: ["192.0.2.200-192.0.2.219"] })
@@ -161,7 +161,7 @@ function metallbSpeaker({ layout }: Lab, { name, namespace, address }: LabHost, 
     args: [
       `KUBECONFIG=${layout.directory}/node.kubeconfig`,
       program,
-      `--namespace=${systemNamespace}`,
+      `--namespace=${labInstallNamespace}`,
       `--node-name=${name}`,
       `--pod-name=speaker-${name}`,
       `--ml-bindaddr=${address}`,

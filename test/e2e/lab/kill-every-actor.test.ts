@@ -17,8 +17,8 @@ test("killing any actor or thread leaves every address where it was and traffic 
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.addService(lab, "web")
-    const { ipv4: shop, ipv6: shop6 } = await actions.addDualStackService(lab, "shop", "routed")
+    const web = await actions.createLabService(lab, "web")
+    const { ipv4: shop, ipv6: shop6 } = await actions.createDualStackLabService(lab, "shop", "routed")
     const prefixes = [`${shop}/32`, `${shop6}/128`]
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
@@ -35,7 +35,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
         t.is(await actions.readServiceAddress(lab, "web"), web, what)
         t.is(await actions.readServiceAddress(lab, "shop"), shop, what)
         // A standby may answer while the leader's thread is down. The address returns afterwards.
-        t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader, what)
+        t.is(await actions.waitForArpReplyFromNode(lab, web, leader), leader, what)
         for (const prefix of prefixes) await actions.waitForBgpRoute(lab, prefix, names, 20_000)
         // Graceful restart: the router keeps the routes of a session that comes back.
         t.deepEqual(atRouter().changes, [], what)
@@ -46,7 +46,7 @@ test("killing any actor or thread leaves every address where it was and traffic 
     t.true(killed > 25)
     t.true(atRouter().restarts >= 4, "session and thread, on two nodes")
     // Allocation still works: a new Service gets the next free address.
-    const late = await actions.addService(lab, "late")
+    const late = await actions.createLabService(lab, "late")
     t.is(late, "192.0.2.201")
     t.regex(await actions.waitForHttpResponse(lab, late), /answers at/)
     for (const process of ["controller", ...names])

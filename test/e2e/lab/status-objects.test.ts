@@ -13,8 +13,8 @@ test("status objects match the network, also after the leader is killed", async 
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const web = await actions.addService(lab, "web")
-    const shop = await actions.addService(lab, "shop", "routed")
+    const web = await actions.createLabService(lab, "web")
+    const shop = await actions.createLabService(lab, "shop", "routed")
     const names = lab.layout.nodes.map(({ name }) => name)
     const leader = await actions.waitForArpReply(lab, web)
     await actions.waitForBgpRoute(lab, `${shop}/32`, names)
@@ -29,7 +29,7 @@ test("status objects match the network, also after the leader is killed", async 
     // Each node writes its own BGP status, and the killed node's status is deleted only with its Pod.
     await pollUntil("the peers of all nodes still", 30_000, async () => (await bgp(lab)) === routers)
     lab.startSpeaker(leader)
-    t.is(await actions.waitForNodeToAnswer(lab, web, leader), leader)
+    t.is(await actions.waitForArpReplyFromNode(lab, web, leader), leader)
     await pollUntil("the old leader in the API again", 30_000, async () => (await layer2(lab)) === `web@${leader}`)
   } finally {
     await lab.stop()

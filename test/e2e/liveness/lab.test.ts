@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises"
 import test from "ava"
 import { debugStatus } from "../../support/lab/speaker-status.ts"
 import { monotonicMs, type Prober, probe } from "../../support/lab/arp-watch.ts"
-import { addService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
+import { createLabService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
 import { getLabNode, type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
 import { runIpBatch } from "../../../lab/run.ts"
@@ -35,7 +35,7 @@ async function ensureLab(): Promise<void> {
   if (lab !== undefined) return waitForSteadyState()
   lab = await startLab(createLabLayout(`liveness-${process.pid}`, 3), { report: () => undefined })
   await applyLabPoolsAndPeer(lab)
-  prober = probe(lab, await addService(lab, "web"))
+  prober = probe(lab, await createLabService(lab, "web"))
   await waitForSteadyState()
   leader = await pollUntil("an answer", 30_000, async () => prober.now())
 }

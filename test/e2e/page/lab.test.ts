@@ -4,7 +4,7 @@ import * as actions from "../../../lab/actions.ts"
 import { createFaultInjector } from "../../../lab/experiments.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
-import { buildLayer2Pool, systemNamespace } from "../../../lab/objects.ts"
+import { buildLayer2Pool, labInstallNamespace } from "../../../lab/objects.ts"
 import { getServiceIps } from "../../../lab/observe.ts"
 import { pollUntil } from "../../../lab/wait.ts"
 import { runDashboard } from "../../../ui/web/run.ts"
@@ -26,13 +26,18 @@ test("the page shows an address move with its history, explains a Service, and f
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4 } = await actions.addDualStackService(lab, "web")
-    for (const other of ["api", "mail"]) await actions.addDualStackService(lab, other)
-    await actions.addDualStackService(lab, "shop", "routed")
+    const { ipv4 } = await actions.createDualStackLabService(lab, "web")
+    for (const other of ["api", "mail"]) await actions.createDualStackLabService(lab, other)
+    await actions.createDualStackLabService(lab, "shop", "routed")
     const leader = await actions.waitForArpReply(lab, ipv4)
 
     const address = await new Promise<string>((resolve, reject) => {
-      const options = { lab: name, troupeNamespace: systemNamespace, port: 0, experiments: createFaultInjector(lab) }
+      const options = {
+        lab: name,
+        troupeNamespace: labInstallNamespace,
+        port: 0,
+        experiments: createFaultInjector(lab),
+      }
       runDashboard(options, resolve, closed.signal).catch(reject)
     })
     const pageErrors: string[] = []

@@ -1,5 +1,5 @@
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
-import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
 import { startViewModelPublisher } from "../../../ui/web/updates.ts"
 import { serveDashboard } from "../../../ui/web/server.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
@@ -67,7 +67,7 @@ test("10,000 Services on 100 nodes render within 2 s, a change within 200 ms, an
   const objects = new Map(createKubernetesObjectMap(largeCluster(), installNamespace))
   const around = { answering: new Map(), subnets: new Map(nodes.map((name) => [name, ["10.1.0.0/24"]])) }
   const updates = startViewModelPublisher(() =>
-    buildViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
+    buildClusterViewModel(objects, { cluster: "large", installNamespace, loadBalancerClass: "", atMs: 0, ...around }),
   )
   updates.touch()
   const [dashboard, browser] = [await serveDashboard({ ...noContent, model: updates.after }, 0), await startBrowser()]

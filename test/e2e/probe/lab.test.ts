@@ -1,6 +1,6 @@
 // Runs the speakers' probes on a layer 2 Service and a BGP Service, in a healthy lab and with one fault at a time.
 import fs from "node:fs"
-import type { ObservationByProbe, ProbeName } from "../../../diagnosis/observations.ts"
+import type { ProbeObservationsByName, ProbeName } from "../../../diagnosis/observations.ts"
 import { requestServiceProbes } from "../../../admin/connect/debug-client.ts"
 import * as actions from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
@@ -22,8 +22,8 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   try {
     await actions.applyLabPoolsAndPeer(lab)
     await actions.waitForGossipConvergence(lab)
-    const { ipv4: web, ipv6: web6 } = await actions.addDualStackService(lab, "web", "segment")
-    const shop = await actions.addService(lab, "shop", "routed")
+    const { ipv4: web, ipv6: web6 } = await actions.createDualStackLabService(lab, "web", "segment")
+    const shop = await actions.createLabService(lab, "shop", "routed")
     await actions.waitForBgpRoute(lab, `${shop}/32`, ["node-1", "node-2", "node-3"])
     const leader = await actions.waitForArpReply(lab, web)
     const [requester = "", other = ""] = ["node-1", "node-2", "node-3"].filter((name) => name !== leader)
@@ -177,7 +177,7 @@ async function see<Name extends ProbeName>(
   node: string,
   service: string,
   name: Name,
-): Promise<ObservationByProbe[Name]> {
+): Promise<ProbeObservationsByName[Name]> {
   const { answers } = await requestServiceProbes(getLabDebugSocketPath(lab.layout, node), service, [name])
   const result = answers[name]
   if (result !== undefined && "observation" in result) return result.observation

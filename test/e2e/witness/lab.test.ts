@@ -3,7 +3,7 @@ import http from "node:http"
 import fs from "node:fs"
 import test from "ava"
 import type { SpeakerStatus } from "../../../actors/announcer/messages.ts"
-import { addService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
+import { createLabService, applyLabPoolsAndPeer } from "../../../lab/actions.ts"
 import { type Lab, startLab } from "../../../lab/lab.ts"
 import { getLabDebugSocketPath } from "../../../admin/connect/local-labs.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
@@ -52,7 +52,7 @@ live("in a partition both nodes announce and Events name them, and one is left a
   const it = await startLab(createLabLayout(`witness-${process.pid}`, 3), { report: () => undefined }, { speakerFlags })
   lab = it
   await applyLabPoolsAndPeer(it)
-  const address = await addService(it, "web")
+  const address = await createLabService(it, "web")
   const nodes = it.layout.nodes.map(({ name }) => name)
   const witnesses = async () =>
     (await Promise.all(nodes.map(async (name) => ({ name, status: await statusOf(it, name) })))).map(

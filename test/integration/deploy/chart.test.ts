@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { parse } from "yaml"
 import { metallbComponents, findDaemonContainer } from "../../../cli/migrate/installed.ts"
-import { getSettingOrDefault, predictDaemonSettings, readDaemonSettings } from "../../../cli/migrate/settings.ts"
+import { getDaemonSettingOrDefault, predictDaemonSettings, readDaemonSettings } from "../../../cli/migrate/settings.ts"
 import { speakerFlags, controllerFlags } from "../../../daemon/flags/daemon.ts"
 import { parseFlags } from "../../../daemon/flags/parse.ts"
 import { asArray, getObjectAt, asString, asStringArray } from "../../../kubernetes/client/json.ts"
@@ -243,8 +243,8 @@ test("migrate check predicts the flags and variables of the chart and of the man
       )
       for (const setting of [...actual.keys(), ...predicted.keys()])
         t.is(
-          getSettingOrDefault(component, predicted, setting),
-          getSettingOrDefault(component, actual, setting),
+          getDaemonSettingOrDefault(component, predicted, setting),
+          getDaemonSettingOrDefault(component, actual, setting),
           setting,
         )
     }

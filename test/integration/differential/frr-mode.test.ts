@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { setTimeout } from "node:timers/promises"
 import ava from "ava"
-import { specSchemas } from "../../../config/resources/specs.ts"
+import { specSchemasByKind } from "../../../config/resources/specs.ts"
 import { getObjectAt } from "../../../kubernetes/client/json.ts"
 import { frrSidecar, vrfDevices } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
@@ -25,21 +25,21 @@ ava("the generated configurations set every field", (t) => {
     )
   t.deepEqual(
     unsetFields(
-      specSchemas.BGPPeer,
+      specSchemasByKind.BGPPeer,
       cases.map(({ peer }) => peer),
     ),
     [],
   )
   t.deepEqual(
     unsetFields(
-      specSchemas.BFDProfile,
+      specSchemasByKind.BFDProfile,
       cases.map(({ bfd }) => bfd),
     ),
     [],
   )
   t.deepEqual(
     unsetFields(
-      specSchemas.BGPAdvertisement,
+      specSchemasByKind.BGPAdvertisement,
       cases.map(({ advertisement }) => advertisement),
     ),
     [],

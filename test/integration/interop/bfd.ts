@@ -4,12 +4,12 @@ import {
   toBfdSessionKey,
   type BfdSessionReport,
 } from "../../../actors/bfd/messages.ts"
-import type { BfdPathStates } from "../../../actors/session/messages.ts"
+import type { BfdStatesByBgpPeer } from "../../../actors/session/messages.ts"
 import type { BfdThreadConfig } from "../../../daemon/threads/bfd.ts"
 import { getThreadModuleUrl } from "../../../daemon/threads/thread.ts"
 import { createFileDescriptorTable } from "../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
@@ -31,10 +31,10 @@ type Message = BfdReport | { readonly kind: "started"; readonly bfd: ActorRef<Bf
 
 const idFor = ({ peer, local }: Watched) => ({ peer, local, multihop: false })
 
-export function watch(all: readonly Watched[], onPaths: (paths: BfdPathStates) => void): BfdMonitor {
+export function watch(all: readonly Watched[], onPaths: (paths: BfdStatesByBgpPeer) => void): BfdMonitor {
   const silent = (): void => {}
   const log: Log = { debug: silent, info: silent, warn: silent, error: silent }
-  const system = startActorSystem({ name: "bfd", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "bfd", environment: createRealActorEnvironment(), log })
   const config: BfdThreadConfig = { logLevel: "error", descriptors: createFileDescriptorTable() }
   // Long intervals tolerate a busy machine. The test checks interoperability, not speed.
   const profile = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 5 }

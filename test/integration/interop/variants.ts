@@ -1,4 +1,4 @@
-import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linkLocals, type Site } from "./network.ts"
 import type { Neighbour, Router, Variant } from "./router.ts"
@@ -120,7 +120,7 @@ export function routesOf(one: Neighbour): { readonly stay: RouteGroup; readonly 
 
 export const keyOf = ({ name }: Router, { name: neighbour }: Neighbour): string => `${name}_${neighbour}`
 
-export const desiredPeer = (router: Router, one: Neighbour, routes: readonly RouteGroup[]): DesiredPeer => ({
+export const desiredPeer = (router: Router, one: Neighbour, routes: readonly RouteGroup[]): DesiredBgpPeer => ({
   name: keyOf(router, one),
   session: sessionOf(router, one),
   routes,

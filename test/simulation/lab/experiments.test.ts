@@ -15,14 +15,14 @@ test("links and gossip can be cut on the simulated network", async (t) => {
   t.teardown(() => lab.stop())
   await actions.applyLabPoolsAndPeer(lab)
   await actions.waitForGossipConvergence(lab)
-  const ip = await actions.addService(lab, "web")
+  const ip = await actions.createLabService(lab, "web")
   const leader = getLabNode(lab.layout, await actions.waitForArpReply(lab, ip))
 
   await lab.network.cutLink(leader, true)
   const successor = await actions.waitForArpReply(lab, ip)
   t.not(successor, leader.name)
   await lab.network.cutLink(leader, false)
-  await actions.waitForNodeToAnswer(lab, ip, leader.name)
+  await actions.waitForArpReplyFromNode(lab, ip, leader.name)
 
   await lab.network.cutGossip(leader, true)
   await pollUntil("gossip to suspect the leader", 30_000, async () => {
@@ -31,5 +31,5 @@ test("links and gossip can be cut on the simulated network", async (t) => {
       typeof gossip === "object" && gossip.members.some(({ name, state }) => name === leader.name && state !== "alive")
     )
   })
-  await actions.waitForNodeToAnswer(lab, ip, leader.name)
+  await actions.waitForArpReplyFromNode(lab, ip, leader.name)
 })

@@ -1,8 +1,8 @@
 import type { AllocatorMessage, AllocatorMetrics, LatestServiceAllocation } from "../../../actors/allocator/messages.ts"
 import { controllerActor, type ControllerConfig } from "../../../actors/controller.ts"
-import { type HistoryFiles, historyActor, historyRef } from "../../../actors/history/history.ts"
+import { type HistoryFiles, historyActor, historyActorRef } from "../../../actors/history/history.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
@@ -40,13 +40,17 @@ export function startController(pools: PoolSpecs, options: RunOptions = {}): Run
   api.configure({ pools: poolFactsOf(pools) })
   options.before?.(api)
   const log = recordingLog()
-  const system = startActorSystem({ name: "test", environment: options.environment ?? createRealEnvironment(), log })
+  const system = startActorSystem({
+    name: "test",
+    environment: options.environment ?? createRealActorEnvironment(),
+    log,
+  })
   const { loadBalancerClass, history: files, retention, probeStore } = options
   if (files !== undefined) system.spawn({ id: "history", actor: historyActor, config: { maxEntries: 10_000, files } })
   system.spawn({
     id: "controller",
     actor: controllerActor,
-    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyRef }),
+    config: omitUndefined({ api, loadBalancerClass, retention, probeStore, history: files && historyActorRef }),
   })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {

@@ -6,7 +6,7 @@ import { type JsonObject, getObjectAt, asString } from "../../../kubernetes/clie
 import { type EmbeddedApiServer, startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import { recordingLog } from "../supervision/harness.ts"
@@ -59,7 +59,7 @@ export async function plannedCluster(): Promise<PlannedCluster> {
   const cluster = await connectTo(server, { time })
   const log = recordingLog()
   const api = createClusterApi(cluster, { namespace: installNamespace, log, time })
-  const system = startActorSystem({ name: "controller", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "controller", environment: createRealActorEnvironment(), log })
   const allocator = createActorRef<AllocatorMessage>("/controller/allocator")
   const query = async <R>(make: (replyTo: ActorRef<R>) => AllocatorMessage): Promise<R> => {
     // The allocator may not have started yet.

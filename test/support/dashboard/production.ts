@@ -1,7 +1,7 @@
 import type { HistoryEntryWithSource } from "../../../actors/history/merge.ts"
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
-import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
 
 /** Not the default, so that commands have to find it. */
 export const installNamespace = "load-balancer"
@@ -121,7 +121,7 @@ function* serviceObjects(i: number): Iterable<JsonObject> {
 
 /** Builds the view model of that cluster. */
 export const productionModel = (objects: Iterable<JsonObject> = productionObjects()) =>
-  buildViewModel(createKubernetesObjectMap(objects, installNamespace), {
+  buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
     cluster: "production",
     installNamespace,
     loadBalancerClass: "",

@@ -1,4 +1,4 @@
-import { deadNodesActor } from "../../../actors/dead-nodes/dead-nodes.ts"
+import { deadNodeDetectorActor } from "../../../actors/dead-nodes/dead-nodes.ts"
 import type { Layer2Command, MonitoredNodesReport } from "../../../actors/layer2/messages.ts"
 import { nodeWatchActor } from "../../../actors/node-watch/node-watch.ts"
 import type { GossipCommand } from "../../../cluster/messages.ts"
@@ -146,7 +146,7 @@ export async function fleet(
   }
   startActorSystem({ name: "controller", environment, log }).spawn({
     id: "dead-nodes",
-    actor: deadNodesActor,
+    actor: deadNodeDetectorActor,
     config: { api: cluster, shouldFence: true, limits: { afterMs: 0, atOnce: 1 }, isLeader },
   })
 

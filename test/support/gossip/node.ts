@@ -8,7 +8,7 @@ import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipCommand, GossipCounters, GossipMemberList } from "../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../supervision/actor.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 
 const config = JSON.parse(process.argv[2] ?? "") as GossipConfig
@@ -76,5 +76,5 @@ const owner: Actor<null, State, Message> = {
   },
 }
 
-const system = startActorSystem({ name: "node", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "node", environment: createRealActorEnvironment(), log })
 system.spawn({ id: "owner", actor: owner, config: null })

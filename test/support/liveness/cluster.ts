@@ -1,4 +1,9 @@
-import { type HistoryFiles, historyActor, historyMailbox, historyRef } from "../../../actors/history/history.ts"
+import {
+  type HistoryFiles,
+  historyActor,
+  historyActorMailboxLimits,
+  historyActorRef,
+} from "../../../actors/history/history.ts"
 import { layer2Actor, type Layer2Config, type Layer2ActorMessage } from "../../../actors/layer2/layer2.ts"
 import type { Layer2Command } from "../../../actors/layer2/messages.ts"
 import type { DrainStatus } from "../../../actors/announcer/drain-messages.ts"
@@ -136,9 +141,9 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         id: "history",
         actor: historyActor,
         config: { maxEntries: 10_000, files },
-        mailbox: historyMailbox,
+        mailbox: historyActorMailboxLimits,
       })
-      system.send(historyRef, {
+      system.send(historyActorRef, {
         kind: "entry",
         entry: { atMs: environment.clock.wallMs(), type: "started", version: "1" },
       })
@@ -152,7 +157,7 @@ export function cluster(seed: number, { hosts: size = 3, loss = 0, addresses = [
         memberlistLabels: "component=speaker",
         witness,
         nodeWatch: options.nodeWatch && { routine: 17_472, others: [7946, 10_250] },
-        history: files && historyRef,
+        history: files && historyActorRef,
         threads: {
           ...(options.gossip === false ? {} : { gossip }),
           layer2,

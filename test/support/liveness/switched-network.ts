@@ -3,7 +3,7 @@ import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
 import { getIpFamily, type Ip, ipFromBytes } from "../../../protocols/ip.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { allNodesMulticast, toMulticastMac } from "../../../protocols/ndp/groups.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import type { ActorEnvironment, PacketSocketHandlers, PacketSocketApi } from "../../../supervision/environment.ts"
@@ -115,7 +115,7 @@ export function switchedNetwork(seed: number, { second, ...options }: NetworkOpt
       socket?.send(
         getIpFamily(target) === "ipv4"
           ? buildArpRequestFrame({ mac, target, to: undefined, senderIp: ip("10.0.0.101") })
-          : buildSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
+          : buildNeighborSolicitationFrame({ mac, target, to: undefined, senderIp: ip("fe80::101") }),
       )
       await speakers.sim.runFor(10)
       return replies

@@ -1,5 +1,10 @@
 import test, { type ExecutionContext } from "ava"
-import type { BgpCommand, DesiredPeer, RouteGroup, AdvertisedRoutesReport } from "../../../actors/session/messages.ts"
+import type {
+  BgpCommand,
+  DesiredBgpPeer,
+  RouteGroup,
+  AdvertisedRoutesReport,
+} from "../../../actors/session/messages.ts"
 import { createActorRef } from "../../../supervision/system.ts"
 import { type Speaker, until as untilBy } from "./system.ts"
 
@@ -9,7 +14,7 @@ import { type Speaker, until as untilBy } from "./system.ts"
 export interface Backend {
   readonly speaker: Speaker
   /** Returns the router as a desired peer with these routes. */
-  readonly router: (...routes: RouteGroup[]) => DesiredPeer
+  readonly router: (...routes: RouteGroup[]) => DesiredBgpPeer
   /** Makes the router drop all sessions. It accepts new ones. */
   readonly lose: () => void
   /** Returns the router's prefixes, sorted. */

@@ -1,8 +1,12 @@
 import net from "node:net"
 import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
 import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
-import { type CapabilityOffer, buildOpenMessage, defaultCapabilityOffer } from "../../../protocols/bgp/open.ts"
-import { extractRoutes } from "../../../protocols/bgp/update.ts"
+import {
+  type OfferedBgpCapabilities,
+  buildOpenMessage,
+  defaultOfferedBgpCapabilities,
+} from "../../../protocols/bgp/open.ts"
+import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { until } from "./system.ts"
 
@@ -30,13 +34,13 @@ export interface FakeOptions {
   readonly holdSeconds?: number
   readonly port?: number
   readonly address?: string
-  readonly offer?: CapabilityOffer
+  readonly offer?: OfferedBgpCapabilities
   /** Called for each message instead of the usual answers to OPEN and KEEPALIVE. */
   readonly answer?: (message: ReceivedBgpMessage, connection: FakeConnection) => void
 }
 
 export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer> {
-  const { asn = 64513, holdSeconds = 90, offer = defaultCapabilityOffer, address: at = "127.0.0.1" } = options
+  const { asn = 64513, holdSeconds = 90, offer = defaultOfferedBgpCapabilities, address: at = "127.0.0.1" } = options
   const connections: FakeConnection[] = []
   const usual = (message: ReceivedBgpMessage, connection: FakeConnection): void => {
     if (message.kind !== "open") return
@@ -65,7 +69,7 @@ export async function startFakePeer(options: FakeOptions = {}): Promise<FakePeer
         if (!message.ok) throw new Error(`the speaker sent what does not decode: ${message.error.reason}`)
         connection.messages.push(message.value)
         if (message.value.kind === "update") {
-          const { announced, withdrawn } = extractRoutes(message.value)
+          const { announced, withdrawn } = extractPrefixesFromBgpUpdate(message.value)
           for (const { text } of withdrawn) connection.routes.delete(text)
           for (const { text } of announced) connection.routes.add(text)
         }

@@ -1,8 +1,8 @@
 import { splitBgpMessages } from "../../../protocols/bgp/framing.ts"
-import { type NegotiatedBgpParameters, acceptOpen } from "../../../protocols/bgp/negotiation.ts"
+import { type NegotiatedBgpParameters, validateOpenAndNegotiate } from "../../../protocols/bgp/negotiation.ts"
 import { buildOpenMessage } from "../../../protocols/bgp/open.ts"
 import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../protocols/bgp/packet.ts"
-import { extractRoutes } from "../../../protocols/bgp/update.ts"
+import { extractPrefixesFromBgpUpdate } from "../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import type { CancelFunction, TcpConnection, TcpHandlers, ActorEnvironment } from "../../../supervision/environment.ts"
 
@@ -107,10 +107,10 @@ class Session {
         return this.#greet(message)
       case "update":
         if (message.errors.length > 0) this.#protocolErrors.push(message.errors[0]?.reason ?? "")
-        for (const { text } of extractRoutes(message).withdrawn) {
+        for (const { text } of extractPrefixesFromBgpUpdate(message).withdrawn) {
           if (!this.routes.delete(text)) this.#protocolErrors.push(`withdrawn, but never advertised: ${text}`)
         }
-        for (const { text } of extractRoutes(message).announced) this.routes.add(text)
+        for (const { text } of extractPrefixesFromBgpUpdate(message).announced) this.routes.add(text)
         return
       case "notification":
         return this.drop()
@@ -119,9 +119,9 @@ class Session {
     }
   }
 
-  #greet(open: Parameters<typeof acceptOpen>[0]): void {
+  #greet(open: Parameters<typeof validateOpenAndNegotiate>[0]): void {
     const { asn, peerAsn, identifier, holdSeconds } = this.#identity
-    const verdict = acceptOpen(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
+    const verdict = validateOpenAndNegotiate(open, { myASN: asn, peerASN: peerAsn, holdSeconds, identifier })
     if (!verdict.ok) return void this.#protocolErrors.push(verdict.error.reason)
     this.#negotiated = verdict.value
     this.#send(buildOpenMessage(asn, holdSeconds, identifier))

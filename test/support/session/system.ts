@@ -1,7 +1,7 @@
 import { bgpActor, type BgpActorConfig } from "../../../actors/session/bgp.ts"
-import type { BgpCommand, BgpReport, DesiredPeer, BgpSessionReport } from "../../../actors/session/messages.ts"
+import type { BgpCommand, BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../actors/session/messages.ts"
 import type { Actor, ThreadEntryPoint } from "../../../supervision/actor.ts"
-import { createRealEnvironment, type EnvironmentOverrides } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment, type ActorEnvironmentOverrides } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
@@ -17,7 +17,7 @@ export interface Speaker {
   readonly system: ActorSystem
   readonly lines: LogLine[]
   readonly reports: BgpReport[]
-  want(...peers: DesiredPeer[]): void
+  want(...peers: DesiredBgpPeer[]): void
   session(name: string): BgpSessionReport | undefined
   /** Waits for the session to reach the state. */
   reached(name: string, state: BgpSessionReport["state"], boundMs?: number): Promise<BgpSessionReport>
@@ -26,12 +26,12 @@ export interface Speaker {
 
 type ParentMessage =
   | BgpReport
-  | { readonly kind: "want"; readonly peers: readonly DesiredPeer[] }
+  | { readonly kind: "want"; readonly peers: readonly DesiredBgpPeer[] }
   | { readonly kind: "started"; readonly bgp: ActorRef<BgpCommand> }
 
 interface ParentState {
   readonly bgp: ActorRef<BgpCommand>
-  readonly peers?: readonly DesiredPeer[]
+  readonly peers?: readonly DesiredBgpPeer[]
 }
 
 function parentActor(
@@ -63,7 +63,7 @@ function parentActor(
 export interface SpeakerOptions {
   readonly config?: BgpActorConfig
   /** Parts of the environment that a test replaces. */
-  readonly parts?: EnvironmentOverrides
+  readonly parts?: ActorEnvironmentOverrides
   /** Replaces the whole environment. */
   readonly environment?: ActorEnvironment
   /** Replaces the native BGP backend. */
@@ -78,7 +78,7 @@ const quick: BgpActorConfig = { retry: { firstMs: 50, maxMs: 500 } }
 export function startSpeaker({
   config = quick,
   parts = {},
-  environment = createRealEnvironment(parts),
+  environment = createRealActorEnvironment(parts),
   thread = false,
   backend,
 }: SpeakerOptions = {}): Speaker {

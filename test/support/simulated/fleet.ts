@@ -4,7 +4,7 @@ import type { HistoryFiles } from "../../../actors/history/history.ts"
 import type { NodeFacts } from "../../../config/facts.ts"
 import { buildArpRequestFrame } from "../../../protocols/arp/claim.ts"
 import { getIpFamily, type Ip } from "../../../protocols/ip.ts"
-import { buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import type { PacketSocketHandlers, PacketSocketApi, ActorEnvironment } from "../../../supervision/environment.ts"
 import { ip } from "../announcer/facts.ts"
 import { cluster } from "../liveness/cluster.ts"
@@ -359,5 +359,5 @@ function buildRequest(address: Ip): Uint8Array {
   const target = { mac: clientMac, target: address, to: undefined }
   return getIpFamily(address) === "ipv4"
     ? buildArpRequestFrame({ ...target, senderIp: ip("10.0.0.250") })
-    : buildSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
+    : buildNeighborSolicitationFrame({ ...target, senderIp: ip("fe80::ffff") })
 }

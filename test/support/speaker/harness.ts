@@ -8,7 +8,7 @@ import type { GossipCommand, GossipMember, GossipMemberList } from "../../../clu
 import type { SpeakerPodFacts } from "../../../config/facts.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../supervision/actor.ts"
 import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { startActorSystem } from "../../../supervision/system.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
@@ -297,7 +297,7 @@ function virtualTime(seed?: number) {
       (first, timer) => (first === undefined || timer.atMs < first.atMs ? timer : first),
       undefined,
     )
-  const environment = createRealEnvironment({
+  const environment = createRealActorEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_700_000_000_000 + nowMs },
     timers: {
       after(delayMs, run) {

@@ -1,12 +1,12 @@
 import type {
   Layer2AddressRole,
   Layer2Command,
-  Layer2TableSettings,
+  GlobalLayer2Settings,
   Layer2AddressTableUpdate,
   Layer2LivenessConfig,
 } from "../../../actors/layer2/messages.ts"
-import type { BgpCommand, DesiredPeer } from "../../../actors/session/messages.ts"
-import { DesiredPeerTable } from "../../../actors/session/peer-table.ts"
+import type { BgpCommand, DesiredBgpPeer } from "../../../actors/session/messages.ts"
+import { DesiredBgpPeerTable } from "../../../actors/session/peer-table.ts"
 import type { Ip } from "../../../protocols/ip.ts"
 import { DesiredStateReplica, type DesiredStateUpdate } from "../../../supervision/desired-state.ts"
 import { createActorRef } from "../../../supervision/system.ts"
@@ -33,7 +33,7 @@ const noResync = { send() {} }
 
 /** Returns the table of a layer 2 thread after each update among `messages`, sorted by address. */
 export function tablesAfter(messages: readonly Layer2Command[]) {
-  const replica = new DesiredStateReplica<Layer2TableSettings, Ip, Layer2AddressRole>()
+  const replica = new DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>()
   const withRole = (wanted: Layer2AddressRole["role"]): readonly Layer2Entry[] =>
     [...replica.entries]
       .flatMap(([ip, { role, ...address }]) => (role === wanted ? [{ ip, ...address }] : []))
@@ -56,8 +56,8 @@ export function tablesAfter(messages: readonly Layer2Command[]) {
 }
 
 /** Returns the peers of a BGP thread after each update among `messages`. */
-export function peersAfter(messages: readonly BgpCommand[]): readonly (readonly DesiredPeer[])[] {
-  const table = new DesiredPeerTable()
+export function peersAfter(messages: readonly BgpCommand[]): readonly (readonly DesiredBgpPeer[])[] {
+  const table = new DesiredBgpPeerTable()
   return messages.flatMap((message) => {
     const peers = message.kind === "peers-update" ? table.apply(message, noResync) : undefined
     return peers === undefined ? [] : [peers]

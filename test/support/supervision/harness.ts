@@ -1,9 +1,9 @@
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { Actor, Context, Log, SupervisionPolicy } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
-import { type Simulator, createSimulator } from "../../../supervision/simulator/environment.ts"
-import { type DeadLetter, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
+import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
+import { type UndeliveredActorMessage, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 
 interface Line {
   readonly level: string
@@ -24,15 +24,15 @@ export function recordingLog(): Log & { readonly lines: Line[] } {
 export interface Running {
   readonly system: ActorSystem
   readonly log: ReturnType<typeof recordingLog>
-  readonly dead: DeadLetter[]
+  readonly dead: UndeliveredActorMessage[]
 }
 
 export function start(): Running {
   const log = recordingLog()
-  const dead: DeadLetter[] = []
+  const dead: UndeliveredActorMessage[] = []
   const system = startActorSystem({
     name: "test",
-    environment: createRealEnvironment(),
+    environment: createRealActorEnvironment(),
     log,
     deadLetter: (letter) => void dead.push(letter),
   })
@@ -76,12 +76,12 @@ export function scripted(options: {
 }
 
 export interface Simulated extends Running {
-  readonly sim: Simulator
+  readonly sim: NetworkSimulator
 }
 export function simulated(seed = 1): Simulated {
   const sim = createSimulator(seed)
   const log = recordingLog()
-  const dead: DeadLetter[] = []
+  const dead: UndeliveredActorMessage[] = []
   const environment = sim.environment("host")
   const system = startActorSystem({ name: "test", environment, log, deadLetter: (letter) => void dead.push(letter) })
   return { sim, system, log, dead }

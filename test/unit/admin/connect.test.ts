@@ -2,7 +2,7 @@ import fs from "node:fs"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import { UserError } from "../../../common/user-error.ts"
-import { type ClusterOptions, selectCluster } from "../../../admin/connect/cluster.ts"
+import { type ClusterSelectionOptions, selectCluster } from "../../../admin/connect/cluster.ts"
 import { withSelectedDaemons } from "../../../admin/connect/daemons.ts"
 import { lockLab, cleanUpAndUnlockLab } from "../../../lab/lock.ts"
 import { createLabLayout } from "../../../lab/layout.ts"
@@ -41,7 +41,7 @@ test.serial("another context is never replaced by the lab whose kubeconfig is in
       JSON.stringify({ "current-context": current, contexts, clusters, users: [{ name: "u", user: {} }] }),
     )
   }
-  const drain = (options: ClusterOptions) =>
+  const drain = (options: ClusterSelectionOptions) =>
     refused(runDrainCommand("node-2", { ...options, output: "text", timeout: "1s" }))
   write("lab")
   t.regex(await drain({}), /node-2\.debug\.sock/)

@@ -5,7 +5,7 @@ import path from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import test from "ava"
-import { createCease } from "../../../protocols/bgp/notification.ts"
+import { createCeaseNotification } from "../../../protocols/bgp/notification.ts"
 import { ceaseSubcode } from "../../../protocols/bgp/iana.ts"
 import { startEmbeddedApiServer } from "../../../api-server/index.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
@@ -129,7 +129,7 @@ requires(linux)(
     }
     await until("the route at the peer", isSettled)
     // Take the session down once with a Shutdown Communication, and let it recover.
-    fake.connections[0]?.send(createCease(ceaseSubcode.administrativeShutdown, "back in a minute"))
+    fake.connections[0]?.send(createCeaseNotification(ceaseSubcode.administrativeShutdown, "back in a minute"))
     fake.connections[0]?.socket.end()
     await until("again", async () => fake.connections.length === 2 && (await isSettled()))
 

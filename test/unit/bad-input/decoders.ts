@@ -12,7 +12,7 @@ import { GossipStreamDecoder } from "../../../protocols/memberlist/stream.ts"
 import { encodeStream } from "../../support/memberlist/stream.ts"
 import { encodeCompoundMessage, compressGossipMessage } from "../../../protocols/memberlist/wrapping.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../../protocols/ndp/advertisement.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../protocols/ndp/respond.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../cluster/node-meta.ts"
 import { ip } from "../../support/announcer/facts.ts"
@@ -110,7 +110,10 @@ export const targets: readonly Target[] = [
   },
   {
     name: "neighbour solicitations",
-    good: [buildSolicitationFrame({ ...request6, to: undefined }), buildSolicitationFrame({ ...request6, to: ours })],
+    good: [
+      buildNeighborSolicitationFrame({ ...request6, to: undefined }),
+      buildNeighborSolicitationFrame({ ...request6, to: ours }),
+    ],
     maxBytes: 160,
     try: (bytes) => checkReply(respondToNdp(bytes, ours, answers), bytes),
   },

@@ -1,9 +1,9 @@
 import test from "ava"
-import type { DrainedService, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
+import type { ServiceDrainProgress, DrainStatus } from "../../../actors/announcer/drain-messages.ts"
 import { createDrainHandler } from "../../../daemon/drain.ts"
 import { describeDrainStatus } from "../../../admin/status/drain.ts"
 
-const service = (over: Partial<DrainedService> = {}): DrainedService => ({
+const service = (over: Partial<ServiceDrainProgress> = {}): ServiceDrainProgress => ({
   service: "default/web",
   protocol: "layer2",
   ips: ["192.0.2.10"],
@@ -12,7 +12,7 @@ const service = (over: Partial<DrainedService> = {}): DrainedService => ({
   isOnlyCandidate: false,
   ...over,
 })
-const statusOf = (...services: readonly DrainedService[]): DrainStatus => ({
+const statusOf = (...services: readonly ServiceDrainProgress[]): DrainStatus => ({
   node: "alpha",
   command: false,
   services,

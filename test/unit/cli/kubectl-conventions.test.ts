@@ -7,7 +7,7 @@ import path from "node:path"
 import ava from "ava"
 import { parse } from "yaml"
 import { startEmbeddedApiServer } from "../../../api-server/index.ts"
-import { listCompletions } from "../../../cli/complete.ts"
+import { listShellCompletions } from "../../../cli/complete.ts"
 import { createTroupeProgram } from "../../../cli/program.ts"
 import { convertersByCrdName } from "../../../kubernetes/resources/convert.ts"
 import { customResourceDefinitions } from "../../../kubernetes/resources/definitions.ts"
@@ -110,5 +110,5 @@ test("completion offers the names in the cluster", async (t) => {
     ["get pools o", ["office"]],
     ["status --context ", ["here"]],
   ] as const)
-    t.deepEqual(await listCompletions(program, line.split(" ")), expected, line)
+    t.deepEqual(await listShellCompletions(program, line.split(" ")), expected, line)
 })

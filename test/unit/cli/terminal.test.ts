@@ -3,7 +3,7 @@ import { once } from "node:events"
 import fs from "node:fs"
 import test from "ava"
 import type { TroupeCommand } from "../../../cli/command.ts"
-import { listCompletions } from "../../../cli/complete.ts"
+import { listShellCompletions } from "../../../cli/complete.ts"
 import { createTroupeProgram } from "../../../cli/program.ts"
 import { childEnvironment } from "../../support/child-environment.ts"
 import { linux } from "../../support/prerequisites.ts"
@@ -113,7 +113,7 @@ test("a flag means the same in every command", (t) => {
 })
 
 test("completion offers commands, flags and choices", async (t) => {
-  const offered = async (line: string) => (await listCompletions(program, line.split(" "))).join(" ")
+  const offered = async (line: string) => (await listShellCompletions(program, line.split(" "))).join(" ")
   t.is(await offered("st"), "status")
   t.is(await offered("status "), "layer2 bgp")
   t.is(await offered("status -o "), "text wide json yaml")

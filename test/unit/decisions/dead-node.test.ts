@@ -1,14 +1,14 @@
 // Each row adds evidence that keeps a node from being declared dead.
 import test from "ava"
 import {
-  decideDeadNode,
+  decideWhetherNodeIsDead,
   type DeadNodeEvidence,
   type DeadNodeReason,
   describeDeadNodeReason,
 } from "../../../decisions/dead-node.ts"
-import type { SilentNodesResult } from "../../../cluster/node-watch/watch.ts"
+import type { NodeProbeFindings } from "../../../cluster/node-watch/watch.ts"
 
-const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): SilentNodesResult => ({
+const report = (silent: Readonly<Record<string, number>>, ...answered: readonly string[]): NodeProbeFindings => ({
   silentForMs: new Map(Object.entries(silent)),
   answered,
 })
@@ -30,7 +30,7 @@ const evidence: DeadNodeEvidence = {
   limits: { afterMs: 0, atOnce: 1 },
 }
 const with_ = (name: string, is: Partial<typeof fine>) => new Map([...nodes, [name, { ...fine, ...is }]])
-const reports = (...all: readonly (readonly [string, SilentNodesResult])[]) => new Map(all)
+const reports = (...all: readonly (readonly [string, NodeProbeFindings])[]) => new Map(all)
 
 type Row = readonly [string, Partial<DeadNodeEvidence>, DeadNodeReason["rule"] | "dead"]
 const rows: readonly Row[] = [
@@ -71,7 +71,7 @@ const rows: readonly Row[] = [
 ]
 for (const [name, change, expected] of rows) {
   test(name, (t) => {
-    const { decision, reasons } = decideDeadNode({ ...evidence, ...change })
+    const { decision, reasons } = decideWhetherNodeIsDead({ ...evidence, ...change })
     t.is(decision === "dead" ? "dead" : reasons.at(-1)?.rule, expected)
     for (const reason of reasons) t.notRegex(describeDeadNodeReason(reason), /undefined|NaN|Infinity/)
   })

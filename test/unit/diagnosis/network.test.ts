@@ -1,13 +1,13 @@
 import test from "ava"
 import fc from "fast-check"
 import { combineDiagnosisAttempts } from "../../../diagnosis/attempts.ts"
-import { planProbes } from "../../../diagnosis/plan.ts"
+import { planDiagnosisProbes } from "../../../diagnosis/plan.ts"
 import { buildDiagnosisInputIndex } from "../../../admin/diagnose/diagnosis-index.ts"
 import type { DiagnosisCause } from "../../../diagnosis/diagnosis.ts"
 import { diagnose } from "../../../diagnosis/diagnose.ts"
 import type { DiagnosisInput, NetworkProbeResults } from "../../../diagnosis/input.ts"
 import type {
-  ObservationByProbe,
+  ProbeObservationsByName,
   NeighborResolutionObservation,
   ConnectionAttempt,
   EndpointConnectionResult,
@@ -64,7 +64,7 @@ const accepted: ConnectionAttempt = { outcome: "accepted", afterMs: 0.4 }
 const refused: ConnectionAttempt = { outcome: "refused", afterMs: 0.4 }
 const silent: ConnectionAttempt = { outcome: "silent", afterMs: 500 }
 
-const pods = (outcomes: readonly ConnectionAttempt[]): ObservationByProbe["endpoints"] => ({
+const pods = (outcomes: readonly ConnectionAttempt[]): ProbeObservationsByName["endpoints"] => ({
   endpoints: nodes.map(
     (node, i): EndpointConnectionResult => ({
       address: `10.1.0.${i + 1}`,
@@ -91,12 +91,12 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
   ...more,
 })
 
-const interfaces = (...seen: ObservedInterface[]): ObservationByProbe["interfaces"] => ({
+const interfaces = (...seen: ObservedInterface[]): ProbeObservationsByName["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
   neighbours: [],
 })
 
-const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath"] => ({
+const returnPath = (accepts: boolean, drops = 0): ProbeObservationsByName["returnPath"] => ({
   arriving: [
     {
       interface: "eth0",
@@ -117,7 +117,7 @@ const returnPath = (accepts: boolean, drops = 0): ObservationByProbe["returnPath
   reversePathDropsNow: drops,
 })
 
-type Seen = { readonly [Name in keyof ObservationByProbe]?: ObservationByProbe[Name] }
+type Seen = { readonly [Name in keyof ProbeObservationsByName]?: ProbeObservationsByName[Name] }
 const by = (node: string, seen: Seen): NodeProbeResults => ({
   service: "default/web",
   node,
@@ -159,7 +159,7 @@ const layer2 = [
 const {
   leader = "",
   resolvers: [one = "", two = ""],
-} = planProbes(knownOf(layer2))
+} = planDiagnosisProbes(knownOf(layer2))
 
 /** Returns the observations of a healthy segment, with overrides. */
 function segment(
@@ -169,9 +169,9 @@ function segment(
     readonly pods?: readonly ConnectionAttempt[]
     readonly localPods?: readonly ConnectionAttempt[]
     readonly received?: { readonly requests: number; readonly replies: number }
-    readonly interfaces?: ObservationByProbe["interfaces"]
-    readonly own?: ObservationByProbe["interfaces"]
-    readonly returnPath?: ObservationByProbe["returnPath"]
+    readonly interfaces?: ProbeObservationsByName["interfaces"]
+    readonly own?: ProbeObservationsByName["interfaces"]
+    readonly returnPath?: ProbeObservationsByName["returnPath"]
     readonly clients?: readonly string[]
   } = {},
 ): NetworkProbeResults {

@@ -5,7 +5,7 @@ import {
   deriveHeartbeatKeys,
   encodeHeartbeats,
 } from "../../../protocols/heartbeat/frame.ts"
-import { type Heartbeat, maxHeartbeatAddresses } from "../../../protocols/heartbeat/message.ts"
+import { type Heartbeat, maxServiceIpsPerHeartbeat } from "../../../protocols/heartbeat/message.ts"
 import { ip } from "../../support/arp/frames.ts"
 
 const keysOf = (...secrets: readonly string[]) => deriveHeartbeatKeys(secrets.map((secret) => Buffer.from(secret)))
@@ -47,7 +47,7 @@ test("every flipped bit and every truncation of the payload is rejected", (t) =>
 
 test("the longest names and a full address list fit an MTU of 1,280 bytes", (t) => {
   const name = "n".repeat(253)
-  const addresses = Array.from({ length: maxHeartbeatAddresses }, () => ({
+  const addresses = Array.from({ length: maxServiceIpsPerHeartbeat }, () => ({
     ip: ip("2001:db8::1"),
     precedence: "none" as const,
   }))

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process"
 import test from "ava"
 import type { Actor, ActorRequestFailure, Context, ActorExit, MailboxLimits } from "../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../supervision/system.ts"
 import type { ActorEnvironment } from "../../../supervision/environment.ts"
@@ -327,7 +327,7 @@ for (const [costMs, limitMs] of [
     let nowMs = 0
     let callbacks: (() => void)[] = []
     const environment: ActorEnvironment = {
-      ...createRealEnvironment(),
+      ...createRealActorEnvironment(),
       clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
       immediate(run) {
         callbacks.push(run)

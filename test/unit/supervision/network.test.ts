@@ -1,6 +1,6 @@
 import test from "ava"
 import { findInterfaceAddresses } from "../../../supervision/real-tcp.ts"
-import { createRealEnvironment } from "../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../supervision/real-environment.ts"
 import type {
   Endpoint,
   TcpConnection,
@@ -12,7 +12,7 @@ import { ipv6Loopback, linux } from "../../support/prerequisites.ts"
 import { requires } from "../../support/requires.ts"
 import { until } from "../../support/supervision/harness.ts"
 
-const { network, timers, random, packets, clock } = createRealEnvironment()
+const { network, timers, random, packets, clock } = createRealActorEnvironment()
 
 async function udp(address: string, got: string[], errors: string[] = []) {
   const opened = await network.openUdp(

@@ -3,10 +3,10 @@ import fc from "fast-check"
 import type { ActorRestartPolicy, SupervisionPolicy } from "../../../supervision/actor.ts"
 import {
   defaultSupervisionPolicy,
-  type SupervisorEffect,
-  decideOnChildExit,
-  type SupervisedChild,
-  type SupervisorState,
+  type ActorSupervisorAction,
+  planRestartsAfterActorExit,
+  type SupervisedChildActor,
+  type ActorSupervisorState,
 } from "../../../supervision/policy.ts"
 
 const crash = { reason: "crash", error: "boom" } as const
@@ -16,9 +16,9 @@ const middle = { u32: () => 2 ** 31 }
 
 function supervisor(
   policy: Partial<SupervisionPolicy>,
-  children: Record<string, Partial<SupervisedChild>>,
-): SupervisorState {
-  const all = Object.entries(children).map(([id, child]): [string, SupervisedChild] => [
+  children: Record<string, Partial<SupervisedChildActor>>,
+): ActorSupervisorState {
+  const all = Object.entries(children).map(([id, child]): [string, SupervisedChildActor] => [
     id,
     { restart: "permanent", failures: 0, readySinceMs: 0, ...child },
   ])
@@ -26,14 +26,14 @@ function supervisor(
 }
 
 const abc = { a: {}, b: {}, c: {} }
-const started = (ids: string[], afterMs = 20, failures = 1): SupervisorEffect => ({
+const started = (ids: string[], afterMs = 20, failures = 1): ActorSupervisorAction => ({
   kind: "start",
   ids,
   afterMs,
   failures,
 })
 
-const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] = [
+const strategies: [SupervisionPolicy["strategy"], string, ActorSupervisorAction[]][] = [
   ["one_for_one", "b", [started(["b"])]],
   ["rest_for_one", "a", [{ kind: "stop", ids: ["c", "b"] }, started(["a", "b", "c"])]],
   ["rest_for_one", "b", [{ kind: "stop", ids: ["c"] }, started(["b", "c"])]],
@@ -43,7 +43,7 @@ const strategies: [SupervisionPolicy["strategy"], string, SupervisorEffect[]][] 
 ]
 for (const [strategy, id, expected] of strategies) {
   test(`${strategy}: ${id} of a, b, c crashes`, (t) => {
-    t.deepEqual(decideOnChildExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
+    t.deepEqual(planRestartsAfterActorExit(supervisor({ strategy }, abc), id, crash, 10, middle)[1], expected)
   })
 }
 
@@ -58,14 +58,14 @@ const types: [ActorRestartPolicy, "crash" | "normal", boolean][] = [
 for (const [restart, reason, again] of types) {
   test(`a ${restart} child that ends by ${reason} is ${again ? "started again" : "forgotten"}`, (t) => {
     const before = supervisor({ strategy: "one_for_all" }, { a: { restart }, b: {} })
-    const [, effects] = decideOnChildExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
+    const [, effects] = planRestartsAfterActorExit(before, "a", reason === "crash" ? crash : normal, 10, middle)
     t.deepEqual(effects, again ? [{ kind: "stop", ids: ["b"] }, started(["a", "b"])] : [{ kind: "forget", ids: ["a"] }])
   })
 }
 
 test("a temporary sibling that is stopped with the others does not come back", (t) => {
   const before = supervisor({ strategy: "one_for_all" }, { a: {}, b: { restart: "temporary" }, c: {} })
-  t.deepEqual(decideOnChildExit(before, "a", crash, 10, middle)[1], [
+  t.deepEqual(planRestartsAfterActorExit(before, "a", crash, 10, middle)[1], [
     { kind: "stop", ids: ["c", "b"] },
     { kind: "forget", ids: ["b"] },
     started(["a", "c"]),
@@ -74,26 +74,26 @@ test("a temporary sibling that is stopped with the others does not come back", (
 
 test("the exit of an unknown child changes nothing", (t) => {
   const before = supervisor({}, abc)
-  t.deepEqual(decideOnChildExit(before, "d", crash, 10, middle), [before, []])
+  t.deepEqual(planRestartsAfterActorExit(before, "d", crash, 10, middle), [before, []])
 })
 
 test("the supervisor gives up exactly when restarts exceed the intensity within the window", (t) => {
   let now = supervisor({ intensity: { restarts: 3, withinMs: 1_000 } }, abc)
   for (const atMs of [0, 400, 800]) {
-    const [next, effects] = decideOnChildExit(now, "a", crash, atMs, middle)
+    const [next, effects] = planRestartsAfterActorExit(now, "a", crash, atMs, middle)
     t.is(effects[0]?.kind, "start")
     now = next
   }
-  const [, effects] = decideOnChildExit(now, "b", crash, 999, middle)
+  const [, effects] = planRestartsAfterActorExit(now, "b", crash, 999, middle)
   t.deepEqual(effects, [{ kind: "give-up", error: "b needed more than 3 restarts within 1000 ms; last: boom" }])
   // The first has left the window.
-  t.is(decideOnChildExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
+  t.is(planRestartsAfterActorExit(now, "b", crash, 1_000, middle)[1][0]?.kind, "start")
 })
 
 test("the back-off doubles up to its maximum and starts over after a quiet period", (t) => {
   const policy = { backoff: { minMs: 10, maxMs: 100, jitter: 0 }, intensity: { restarts: 100, withinMs: 500 } }
   const delays = [0, 1, 2, 3, 4, 40].map((failures) => {
-    const [, effects] = decideOnChildExit(
+    const [, effects] = planRestartsAfterActorExit(
       supervisor(policy, { a: { failures, readySinceMs: 100 } }),
       "a",
       crash,
@@ -111,7 +111,7 @@ test("the back-off doubles up to its maximum and starts over after a quiet perio
     [100, 41],
   ])
   const quiet = (readySinceMs: number | undefined, nowMs: number) =>
-    decideOnChildExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
+    planRestartsAfterActorExit(supervisor(policy, { a: { failures: 3, readySinceMs } }), "a", crash, nowMs, middle)[1]
   t.deepEqual(quiet(100, 600), [started(["a"], 10, 1)])
   t.deepEqual(quiet(100, 599), [started(["a"], 80, 4)])
   // The child never became ready, so it had no quiet period.
@@ -123,7 +123,7 @@ test("jitter stays within its share, and neither input nor children are changed"
     fc.property(fc.nat(0xffffffff), fc.nat(12), (draw, failures) => {
       const before = supervisor({ backoff: { minMs: 10, maxMs: 1_000, jitter: 0.25 } }, { a: { failures }, b: {} })
       const copy = structuredClone(before)
-      const [after, effects] = decideOnChildExit(before, "a", crash, 10, { u32: () => draw })
+      const [after, effects] = planRestartsAfterActorExit(before, "a", crash, 10, { u32: () => draw })
       const base = Math.min(1_000, 10 * 2 ** failures)
       const [start] = effects
       t.true(start?.kind === "start" && start.afterMs >= base * 0.75 && start.afterMs <= base * 1.25)
@@ -135,5 +135,5 @@ test("jitter stays within its share, and neither input nor children are changed"
 
 test("unlimited intensity stores no restart times", (t) => {
   const before = supervisor({ intensity: { restarts: Number.POSITIVE_INFINITY, withinMs: 1_000 } }, abc)
-  t.deepEqual(decideOnChildExit(before, "a", crash, 10, middle)[0].recentMs, [])
+  t.deepEqual(planRestartsAfterActorExit(before, "a", crash, 10, middle)[0].recentMs, [])
 })

@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import type { Actor } from "../../../supervision/actor.ts"
 import type { ActorTreeNode } from "../../../supervision/introspection.ts"
-import { type Simulator, createSimulator } from "../../../supervision/simulator/environment.ts"
+import { type NetworkSimulator, createSimulator } from "../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../supervision/system.ts"
 import type { PacketSocket, TcpConnection, BoundUdpSocket, ActorEnvironment } from "../../../supervision/environment.ts"
 import { recordingLog } from "../../support/supervision/harness.ts"
@@ -93,7 +93,7 @@ test("virtual hours pass instantly, and a failed wait names the seed", async (t)
 })
 
 async function openUdp(
-  sim: Simulator,
+  sim: NetworkSimulator,
   environment: ActorEnvironment,
   address: string,
   got: string[],

@@ -1,8 +1,12 @@
 import { stripVTControlCharacters } from "node:util"
 import test from "ava"
 import type { ClusterViewModel, ServiceViewModel } from "../../../ui/model/view-model.ts"
-import { initialTerminalViewState, type TerminalViewState, applyKeyPress } from "../../../ui/terminal/view-state.ts"
-import { renderScreen, type TopScreenContent } from "../../../ui/terminal/screen.ts"
+import {
+  initialTerminalViewState,
+  type TerminalViewState,
+  applyKeyPressToTerminalView,
+} from "../../../ui/terminal/view-state.ts"
+import { renderTerminalUi, type TerminalUiContent } from "../../../ui/terminal/screen.ts"
 import { parseKeyPresses } from "../../../ui/terminal/terminal.ts"
 import { toTimelineEvents } from "../../../ui/model/events.ts"
 import { assessClusterHealth } from "../../../ui/model/health.ts"
@@ -26,7 +30,7 @@ function model(
     health: assessClusterHealth({ hasReadyController: true, configurationErrors: [], readErrors: [], ...parts }),
   }
 }
-const screen = (...args: Parameters<typeof renderScreen>) => renderScreen(...args).lines
+const screen = (...args: Parameters<typeof renderTerminalUi>) => renderTerminalUi(...args).lines
 const events = Array.from({ length: 40 }, (_, i) => ({
   atMs: i * 1000,
   severity: "plain" as const,
@@ -34,13 +38,16 @@ const events = Array.from({ length: 40 }, (_, i) => ({
 }))
 const usual = { rows: 24, columns: 80 }
 const drawn = (
-  shown: Partial<TopScreenContent>,
+  shown: Partial<TerminalUiContent>,
   state: TerminalViewState = initialTerminalViewState,
   size = usual,
 ): readonly string[] =>
   screen({ model: model([service("web")]), events, ...shown }, state, size).map(stripVTControlCharacters)
 const after = (...keys: readonly string[]) =>
-  keys.reduce((state: TerminalViewState, key) => applyKeyPress(state, key) ?? state, initialTerminalViewState)
+  keys.reduce(
+    (state: TerminalViewState, key) => applyKeyPressToTerminalView(state, key) ?? state,
+    initialTerminalViewState,
+  )
 
 test("untrusted text cannot move the cursor or add lines", (t) => {
   const wrong = service("web", { layer2: ["\x1b[2Jnode-1"], problem: "no address:\nthe pool\tis full" })
@@ -63,10 +70,10 @@ test("scrolling stops at the end of the list, and one key moves back", (t) => {
   const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))
   const first = (state: TerminalViewState) => drawn({ model: many }, state).find((line) => line.includes("web-"))
   const end = after(...Array.from({ length: 30 }, () => "page-down"))
-  const within = { ...end, from: renderScreen({ model: many, events }, end, usual).from }
+  const within = { ...end, from: renderTerminalUi({ model: many, events }, end, usual).from }
   t.is(first(within), first(end))
-  t.not(first(applyKeyPress(within, "up") ?? within), first(end))
-  t.is(renderScreen({ model: model([service("web")]), events }, end, usual).from, 0)
+  t.not(first(applyKeyPressToTerminalView(within, "up") ?? within), first(end))
+  t.is(renderTerminalUi({ model: model([service("web")]), events }, end, usual).from, 0)
 })
 
 test("the screen fits the terminal with any content", (t) => {

@@ -2,7 +2,7 @@ import test from "ava"
 import { createKubernetesObjectMap } from "../../../admin/manifests/objects.ts"
 import { Layer2FailoverTracker } from "../../../ui/model/takeovers.ts"
 import type { Layer2Announcer } from "../../../ui/model/takeovers.ts"
-import { buildViewModel } from "../../../ui/model/build-view-model.ts"
+import { buildClusterViewModel } from "../../../ui/model/build-view-model.ts"
 import type { JsonObject } from "../../../kubernetes/client/json.ts"
 
 const installNamespace = "metallb-system"
@@ -40,7 +40,7 @@ const rules = { cluster: "test", installNamespace, loadBalancerClass: "", atMs: 
 
 function seen(objects: readonly JsonObject[], answering: ReadonlyMap<string, Layer2Announcer> = new Map()) {
   const all = [node("node-1"), node("node-2"), speaker("node-2", true), ...objects]
-  return buildViewModel(createKubernetesObjectMap(all, installNamespace), { ...rules, answering }).services[0]
+  return buildClusterViewModel(createKubernetesObjectMap(all, installNamespace), { ...rules, answering }).services[0]
 }
 
 test("the model gives the reason why a Service is unreachable", (t) => {
@@ -88,7 +88,7 @@ test("nodes with addresses in one subnet share a segment, regardless of their ot
     ["node-3", ["10.0.2.0/24"]],
     ["node-4", ["10.0.3.1/32"]],
   ])
-  const { nodes } = buildViewModel(createKubernetesObjectMap(objects, installNamespace), {
+  const { nodes } = buildClusterViewModel(createKubernetesObjectMap(objects, installNamespace), {
     ...rules,
     answering: new Map(),
     subnets,
@@ -119,7 +119,7 @@ test("a powered-off node is shown as down while Kubernetes still reports it as R
   const names = ["node-1", "node-2", "node-3"]
   const cluster = names.flatMap((name) => [node(name), speaker(name, true)])
   const speakers = (...reports: readonly JsonObject[]) =>
-    buildViewModel(createKubernetesObjectMap([...cluster, ...reports], installNamespace), {
+    buildClusterViewModel(createKubernetesObjectMap([...cluster, ...reports], installNamespace), {
       ...rules,
       answering: new Map(),
     }).nodes.map((one) => one.speaker)

@@ -5,7 +5,7 @@ import { ServiceDetailsPanel, useServiceExplanation } from "./details.ts"
 import { useLiveDashboardState } from "./follow.ts"
 import { RecentEvents } from "./events.ts"
 import { ClusterMapView } from "./map.ts"
-import { toHref, useDashboardLocation } from "./route.ts"
+import { toDashboardHref, useDashboardLocation } from "./route.ts"
 import { ManifestPreviewView } from "./plan.ts"
 import { PoolsView } from "./pools.ts"
 import { ServicesView } from "./services.ts"
@@ -23,7 +23,7 @@ const views = [
 ] as const
 
 /** The root component: header, navigation, the selected view, and the details of a Service. */
-export function App() {
+export function DashboardApp() {
   const { model, changes, lost, report } = useLiveDashboardState()
   const place = useDashboardLocation()
   const { service } = place
@@ -66,7 +66,7 @@ export function App() {
     <nav aria-label="Views">
       ${views.map(
         ({ id, name }, i) =>
-          html`<a href=${toHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
+          html`<a href=${toDashboardHref({ view: id })} aria-current=${id === view ? "page" : undefined} title=${`Key ${i + 1}`}>
             ${name}<small>${model && formatViewCount(id, model)}</small>
           </a>`,
       )}
@@ -96,16 +96,16 @@ function useKeys(view: string): void {
     const onKeyDown = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === "Escape") {
-        location.hash = toHref({ view })
+        location.hash = toDashboardHref({ view })
         return
       }
       if (event.target instanceof Element && event.target.matches("input[type=search], textarea")) return
       const wanted = views[Number(event.key) - 1]
-      if (wanted !== undefined) location.hash = toHref({ view: wanted.id })
+      if (wanted !== undefined) location.hash = toDashboardHref({ view: wanted.id })
       if (event.key !== "/") return
       event.preventDefault()
       if (view === "services") document.querySelector<HTMLInputElement>("input[type=search]")?.focus()
-      else location.hash = toHref({ view: "services" })
+      else location.hash = toDashboardHref({ view: "services" })
     }
     addEventListener("keydown", onKeyDown)
     return () => removeEventListener("keydown", onKeyDown)

@@ -1,7 +1,7 @@
 import type { TimelineEvent, ClusterViewModel, ServiceViewModel } from "../../model/view-model.ts"
 
 /** An event that the dashboard detects by comparing two consecutive versions of the view model. */
-export interface TimelineChange extends TimelineEvent {
+export interface DetectedClusterChange extends TimelineEvent {
   /**
    * Changes that have the same `group` are shown as one event. The event's text is the number of changes followed by `group`, as
    * in "14 Services moved from node-1".
@@ -10,7 +10,7 @@ export interface TimelineChange extends TimelineEvent {
   readonly count?: number
 }
 
-type ChangeText = Omit<TimelineChange, "atMs" | "service">
+type ChangeText = Omit<DetectedClusterChange, "atMs" | "service">
 
 const mergeWithinMs = 10_000
 const maxChanges = 200
@@ -20,10 +20,10 @@ const maxDetails = 50
  * Adds new changes to the known ones. Both lists are newest first. Related changes, such as those of one fail-over, are
  * merged.
  */
-export function mergeTimelineChanges(
-  known: readonly TimelineChange[],
-  added: readonly TimelineChange[],
-): readonly TimelineChange[] {
+export function mergeDetectedClusterChanges(
+  known: readonly DetectedClusterChange[],
+  added: readonly DetectedClusterChange[],
+): readonly DetectedClusterChange[] {
   const merged = [...known]
   for (const change of added.toReversed()) {
     const { group, atMs, severity, text } = change
@@ -41,9 +41,9 @@ export function mergeTimelineChanges(
 }
 
 /** Describes the differences between two view models, newest first. */
-export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly TimelineChange[] {
+export function diffViewModels(before: ClusterViewModel, after: ClusterViewModel): readonly DetectedClusterChange[] {
   const { atMs } = after
-  const changes: TimelineChange[] = []
+  const changes: DetectedClusterChange[] = []
   // An unchanged Service is the same object in both view models, so comparing references is enough.
   const [known, now] = [new Set(before.services), new Set(after.services)]
   const services = new Map(before.services.flatMap((other) => (now.has(other) ? [] : [[other.key, other] as const])))

@@ -2,10 +2,10 @@ import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { ServiceViewModel } from "../../model/view-model.ts"
 import { formatShortServiceName } from "./format.ts"
-import { toHref } from "./route.ts"
+import { toDashboardHref } from "./route.ts"
 
 /** The Services that the dashboard's cluster map highlights, and how much detail the map shows. */
-export interface ClusterMapSelection {
+export interface ClusterMapHighlightOptions {
   /** The current dashboard view. Links to a Service open the Service's details within this view. */
   readonly view: string
   /** The `namespace/name` of the Service whose details are open. */
@@ -18,7 +18,7 @@ export interface ClusterMapSelection {
 
 interface AddressesProps {
   readonly services: readonly ServiceViewModel[]
-  readonly focus: ClusterMapSelection
+  readonly focus: ClusterMapHighlightOptions
   readonly protocol: "layer 2" | "BGP"
   /** The name of the node or router whose addresses are shown. */
   readonly owner: string
@@ -47,7 +47,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
           <a
             key=${`${ip} ${key}`}
             class=${`chip ${problem === undefined ? "" : "bad"} ${isHighlighted(key) ? "selected" : ""}`}
-            href=${toHref({ view: focus.view, service: key })}
+            href=${toDashboardHref({ view: focus.view, service: key })}
             data-ip=${ip}
             title=${problem ?? key}
           >
@@ -55,7 +55,7 @@ export function AddressChips({ services, focus, protocol, owner }: AddressesProp
           </a>
         `,
       )}
-      ${shown.length > maxChips && html`<a class="more" href=${toHref({ view: "services", search: owner })}>Show all</a>`}
+      ${shown.length > maxChips && html`<a class="more" href=${toDashboardHref({ view: "services", search: owner })}>Show all</a>`}
     </div>
   `
 }

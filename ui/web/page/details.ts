@@ -5,7 +5,7 @@ import type { DiagnosisAdvice, Diagnosis, DiagnosisStep } from "../../../diagnos
 import type { EventTimeline, ServiceViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
-import { toHref } from "./route.ts"
+import { toDashboardHref } from "./route.ts"
 import { TimelineEventItem } from "./events.ts"
 
 type Explained = ServiceExplanation & {
@@ -34,7 +34,7 @@ interface DetailsProps {
 export function ServiceDetailsPanel({ service, serviceModel, view, explanation }: DetailsProps) {
   return html`
     <aside class="details" aria-label=${`Service ${service}`}>
-      <a class="close" href=${toHref({ view })} aria-label="Close">✕</a>
+      <a class="close" href=${toDashboardHref({ view })} aria-label="Close">✕</a>
       <h2>${service}</h2>
       ${serviceModel === undefined && html`<p class="muted">There is no LoadBalancer Service with this name.</p>`}
       ${serviceModel && html`<${Facts} serviceModel=${serviceModel} next=${explanation?.order.slice(serviceModel.layer2.length)} />`}

@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import type { TimelineEvent } from "../../model/view-model.ts"
 import { formatTimeOfDay, formatDate } from "./format.ts"
-import { toHref } from "./route.ts"
+import { toDashboardHref } from "./route.ts"
 
 const maxShown = 30
 
@@ -22,7 +22,7 @@ export function TimelineEventItem({
   isDimmed,
 }: EventItemProps) {
   const time = html`<time class="mono" title=${formatDate(atMs)}>${formatTimeOfDay(atMs)}</time>`
-  const title = service && view ? html`<a href=${toHref({ view, service })}>${text}</a>` : text
+  const title = service && view ? html`<a href=${toDashboardHref({ view, service })}>${text}</a>` : text
   return html`
     <li class=${isDimmed === true ? "muted" : ""}>
       ${onSelect ? html`<button type="button" aria-label=${`Show the map at ${formatTimeOfDay(atMs)}`} onClick=${() => onSelect(atMs)}>${time}</button>` : time}

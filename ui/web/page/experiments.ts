@@ -1,7 +1,7 @@
 import { html } from "htm/preact"
 import { useState } from "preact/hooks"
 import type { InjectableFault } from "../../model/view-model.ts"
-import { requestDashboardApi, type RequestError } from "./api.ts"
+import { requestDashboardApi, type DashboardApiError } from "./api.ts"
 
 const names = {
   speaker: { break: "Kill speaker", restore: "Start speaker" },
@@ -24,7 +24,7 @@ export function FaultInjectionButtons({ experiments, report }: ExperimentsProps)
     report(
       await requestDashboardApi<string>("experiment", wanted).then(
         String,
-        (thrown) => (thrown as RequestError).message,
+        (thrown) => (thrown as DashboardApiError).message,
       ),
     )
     setBusy(false)

@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks"
 import type { ClusterViewModel, ViewModelUpdate } from "../../model/view-model.ts"
-import { requestDashboardApi, RequestError, describeRequestError } from "./api.ts"
-import { type TimelineChange, diffViewModels, mergeTimelineChanges } from "./changes.ts"
+import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
+import { type DetectedClusterChange, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
 
 export interface DashboardState {
   readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
-  readonly changes: readonly TimelineChange[]
+  readonly changes: readonly DetectedClusterChange[]
   /** The error message while the dashboard has no connection to its server. */
   readonly lost?: string
 }
@@ -42,11 +42,11 @@ async function run(set: (change: (before: DashboardState) => DashboardState) => 
         if (update === undefined) return { changes, ...(before && { model: before }) }
         const model = applyUpdate(before, update)
         const added = before === undefined ? [] : diffViewModels(before, model)
-        return { model, changes: mergeTimelineChanges(changes, added) }
+        return { model, changes: mergeDetectedClusterChanges(changes, added) }
       })
     } catch (thrown) {
-      set((before) => ({ ...before, lost: describeRequestError(thrown) }))
-      if (thrown instanceof RequestError && thrown.isFinal) return
+      set((before) => ({ ...before, lost: describeDashboardApiError(thrown) }))
+      if (thrown instanceof DashboardApiError && thrown.isFinal) return
       // Request the full view model next time. The server may have restarted, and its version numbers would then start over.
       known = ""
       await new Promise((resolve) => setTimeout(resolve, retryMs))

@@ -1,4 +1,4 @@
 import { html, render } from "htm/preact"
-import { App } from "./app.ts"
+import { DashboardApp } from "./app.ts"
 
-render(html`<${App} />`, document.body)
+render(html`<${DashboardApp} />`, document.body)

@@ -1,8 +1,8 @@
 import { html } from "htm/preact"
 import type { ComponentChildren } from "preact"
 import type { NodeViewModel, ServiceViewModel, BgpSessionViewModel } from "../../model/view-model.ts"
-import { AddressChips, type ClusterMapSelection } from "./chip.ts"
-import { toHref } from "./route.ts"
+import { AddressChips, type ClusterMapHighlightOptions } from "./chip.ts"
+import { toDashboardHref } from "./route.ts"
 import { formatCount } from "./format.ts"
 
 interface NodeProps {
@@ -26,7 +26,7 @@ function describeNodeState({ speaker, problem }: NodeViewModel): { readonly seve
 }
 
 interface CardProps extends NodeProps {
-  readonly focus: ClusterMapSelection
+  readonly focus: ClusterMapHighlightOptions
   readonly children?: ComponentChildren
 }
 
@@ -61,7 +61,7 @@ export function NodeTile({ node, own, sessions, rank }: NodeProps) {
   return html`
     <a
       class=${`card tile ${severity} ${rank === 0 ? "selected" : ""}`}
-      href=${toHref({ view: "services", search: node.name })}
+      href=${toDashboardHref({ view: "services", search: node.name })}
       data-node=${node.name}
     >
       <strong><i class=${`mark ${severity}`}></i>${node.name}</strong>

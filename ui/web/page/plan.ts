@@ -3,7 +3,7 @@ import { useState } from "preact/hooks"
 import type { ManifestFileError } from "../../../admin/manifests/parse.ts"
 import type { ManifestChangePlan, PlannedServiceChange } from "../../../admin/planning/plan.ts"
 import type { ClusterViewModel } from "../../model/view-model.ts"
-import { requestDashboardApi, describeRequestError } from "./api.ts"
+import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 import { ClusterMapView } from "./map.ts"
 import { formatCount } from "./format.ts"
 
@@ -21,7 +21,7 @@ export function ManifestPreviewView({ model }: { readonly model: ClusterViewMode
     try {
       setAnswer(await requestDashboardApi<Answer>("plan", manifests))
     } catch (thrown) {
-      setAnswer(describeRequestError(thrown))
+      setAnswer(describeDashboardApiError(thrown))
     }
   }
   const onDrop = async (event: DragEvent) => {

@@ -2,7 +2,7 @@ import { html } from "htm/preact"
 import type { ClusterViewModel, PoolViewModel, AddressRangeViewModel } from "../../model/view-model.ts"
 
 import { useApiRequest } from "./use-request.ts"
-import { toHref } from "./route.ts"
+import { toDashboardHref } from "./route.ts"
 import { formatTimeSpan, formatShortServiceName } from "./format.ts"
 
 /** Shows the usage and the assigned addresses of each pool. */
@@ -95,7 +95,7 @@ function Cells({
       ${cells.map(({ offset, ip }) => {
         if (ip === undefined) return html`<span class="mono">${formatLastGroup(first, offset)}</span>`
         const keys = owners.get(ip) ?? []
-        return html`<a href=${keys[0] && toHref({ view: "pools", service: keys[0] })}>
+        return html`<a href=${keys[0] && toDashboardHref({ view: "pools", service: keys[0] })}>
           <b class="mono">${ip}</b>${keys.map(formatShortServiceName).join(", ")}
         </a>`
       })}

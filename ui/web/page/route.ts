@@ -9,7 +9,7 @@ export interface DashboardLocation {
 }
 
 /** Returns the URL fragment for a dashboard location, such as `#/services/default/web`. */
-export function toHref({ view, service, search }: DashboardLocation): string {
+export function toDashboardHref({ view, service, search }: DashboardLocation): string {
   return `#/${view}${service === undefined ? "" : `/${service}`}${search ? `?${encodeURIComponent(search)}` : ""}`
 }
 

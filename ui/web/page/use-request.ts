@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks"
-import { requestDashboardApi, describeRequestError } from "./api.ts"
+import { requestDashboardApi, describeDashboardApiError } from "./api.ts"
 
 interface Options {
   /** The polling interval. If absent, the request is sent only once. */
@@ -47,6 +47,6 @@ async function fetchState<T>(path: string): Promise<RequestState<T>> {
     const answer = await requestDashboardApi<T>(path)
     return answer === undefined ? {} : { answer }
   } catch (thrown) {
-    return { failure: describeRequestError(thrown) }
+    return { failure: describeDashboardApiError(thrown) }
   }
 }

@@ -5,7 +5,7 @@ import path from "node:path"
 import ava from "ava"
 import fc from "fast-check"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter } from "../../../support/frr/examples.ts"
@@ -46,7 +46,7 @@ const anyPeer = fc
     password: maybe(text),
     bfdProfile: maybe(text),
     port: fc.integer({ min: 1, max: 16_384 }),
-    peerASN: fc.constantFrom<DesiredPeer["session"]["peerASN"]>(64600, 4_200_000_000, "internal", "external"),
+    peerASN: fc.constantFrom<DesiredBgpPeer["session"]["peerASN"]>(64600, 4_200_000_000, "internal", "external"),
     myASN: fc.constantFrom(64512, 64999),
     connectSeconds: maybe(fc.integer({ min: 1, max: 65_535 })),
     gracefulRestart: maybe(fc.constant({ seconds: 120 })),
@@ -57,7 +57,7 @@ const anyPeer = fc
     prepend: maybe(fc.constantFrom(1, 10)),
     ttlSecurityHops: maybe(fc.constantFrom(1, 254)),
   })
-  .map(({ id, device, ipv6, bfdProfile, holdMs, localPref, med, prepend, ...settings }): DesiredPeer => {
+  .map(({ id, device, ipv6, bfdProfile, holdMs, localPref, med, prepend, ...settings }): DesiredBgpPeer => {
     const octets = `${id >> 8}.${id & 255}`
     const address = device === undefined ? (ipv6 ? `fd00::${id.toString(16)}` : `10.0.${octets}`) : `${device}${id}`
     const prefixes = [`198.51.${octets}/32`, `fd01::${id.toString(16)}/128`]
@@ -79,7 +79,7 @@ const anyPeer = fc
   })
 
 /** Returns the same peer with harmless texts. */
-function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
+function harmless({ session, frr, ...peer }: DesiredBgpPeer): DesiredBgpPeer {
   const { vrf, password, interface: device } = session
   const at = device === undefined ? {} : { interface: "x", address: "x" }
   return omitUndefined({
@@ -89,7 +89,7 @@ function harmless({ session, frr, ...peer }: DesiredPeer): DesiredPeer {
   })
 }
 
-const tokensPerLine = (peer: DesiredPeer): readonly number[] =>
+const tokensPerLine = (peer: DesiredBgpPeer): readonly number[] =>
   renderFrrConf(buildFrrConfiguration([peer]).configuration, options)
     .split(/[\n\r\u2028]/)
     .map((line) => line.split(/\s/).length)

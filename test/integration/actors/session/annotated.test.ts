@@ -1,7 +1,7 @@
 import anyTest from "ava"
 import { decideBgpAnnouncement } from "../../../../decisions/announcement/bgp.ts"
 import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { compileConfiguration } from "../../../../config/compile.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { endpoints, node as nodeFacts, service, view } from "../../../support/announcer/facts.ts"
@@ -22,7 +22,7 @@ const withFrr = requires(birdRouter, frrRouter).serial
 const address = "198.51.100.7" as Ip
 
 /** Returns the desired peers of this node. */
-function desired(link: Link, peerASN: number, annotations: Record<string, string>): readonly DesiredPeer[] {
+function desired(link: Link, peerASN: number, annotations: Record<string, string>): readonly DesiredBgpPeer[] {
   const result = compileConfiguration({
     ...nothing,
     pools: [poolNamed("p", { addresses: ["198.51.100.0/24"] })],

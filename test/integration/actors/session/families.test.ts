@@ -1,5 +1,5 @@
 import anyTest from "ava"
-import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, type Link } from "../../../support/session/routers.ts"
@@ -25,7 +25,7 @@ const peer = (
   over: "ipv4" | "ipv6",
   settings: Partial<BgpPeerSettings>,
   desired = routes,
-): DesiredPeer => ({
+): DesiredBgpPeer => ({
   name: "router",
   session: {
     myASN: ourAsn,

@@ -2,7 +2,7 @@
 // report per line.
 import { createInterface } from "node:readline"
 import { kernelRouteProtocolId } from "../../../../actors/session/kernel-plan.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { createKernelRoutingApi } from "../../../../io/routing.ts"
 import { network } from "../../../support/session/network.ts"
 import { startSpeaker, until } from "../../../support/session/system.ts"
@@ -17,7 +17,7 @@ setInterval(() => {
 }, 20)
 
 createInterface({ input: process.stdin }).on("line", (line) => {
-  const command = JSON.parse(line) as { want: DesiredPeer[] } | { kill: string } | "shutdown"
+  const command = JSON.parse(line) as { want: DesiredBgpPeer[] } | { kill: string } | "shutdown"
   if (command === "shutdown") {
     void speaker
       .shutDown()

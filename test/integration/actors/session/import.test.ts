@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process"
 import { once } from "node:events"
 import { createInterface } from "node:readline"
-import type { BgpReport, DesiredPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
+import type { BgpReport, DesiredBgpPeer, BgpSessionReport } from "../../../../actors/session/messages.ts"
 import type { PeerRouteImportSettings } from "../../../../config/snapshot.ts"
 import { birdRouter, frrRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -80,7 +80,7 @@ anyTest.after.always(() => {
 const programs = new Set<ChildProcess>()
 
 interface Speaker {
-  want(...peers: DesiredPeer[]): void
+  want(...peers: DesiredBgpPeer[]): void
   kill(path: string): void
   report(): BgpReport | undefined
   session(peer: string): BgpSessionReport | undefined
@@ -159,7 +159,7 @@ const peer = (
   link: Link,
   peerASN: number,
   settings: Partial<PeerRouteImportSettings> = {},
-): DesiredPeer => ({
+): DesiredBgpPeer => ({
   name: title,
   session: {
     myASN: 64512,

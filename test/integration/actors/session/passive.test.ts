@@ -2,7 +2,7 @@ import anyTest, { type ExecutionContext } from "ava"
 import { execFileSync, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import net from "node:net"
-import type { DesiredPeer, BgpListenerReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpListenerReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import { birdRouter, condition, frrRouter, gobgpRouter, namespaces } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
@@ -31,7 +31,7 @@ const passive = (title: string, address: string, listenPort: number, settings: P
       ...settings,
     },
     routes,
-  }) satisfies DesiredPeer
+  }) satisfies DesiredBgpPeer
 const start = (): Speaker => startSpeaker({ parts: { network } })
 const listeners = (speaker: Speaker): readonly BgpListenerReport[] => speaker.reports.at(-1)?.listeners ?? []
 
@@ -203,7 +203,7 @@ withAo("TCP-AO works between an active and a passive speaker, and a wrong key ge
   const settings = { myASN: 64513, peerASN: 64512, routerId: "10.0.0.1", authentication: key }
   waiting.want(passive("router", "127.0.0.1", port, settings))
   const connecting = start()
-  const to = (authentication: typeof key): DesiredPeer => ({
+  const to = (authentication: typeof key): DesiredBgpPeer => ({
     name: "router",
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, authentication },
     routes,

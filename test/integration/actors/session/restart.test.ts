@@ -2,7 +2,7 @@ import anyTest from "ava"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { fileURLToPath } from "node:url"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { birdRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { BirdControl } from "../../../support/session/bird-control.ts"
@@ -17,7 +17,7 @@ const families = ["ipv4", "ipv6"] as const
 const kept = ["198.51.100.7/32", "2001:db8:7::1/128"]
 const leaving = ["203.0.113.9/32", "2001:db8:9::/64"]
 
-const peer = ({ theirs }: Link, prefixes: readonly string[], peerASN = 64513): DesiredPeer => ({
+const peer = ({ theirs }: Link, prefixes: readonly string[], peerASN = 64513): DesiredBgpPeer => ({
   name: "router",
   session: {
     myASN: 64512,

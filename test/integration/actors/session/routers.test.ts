@@ -1,7 +1,7 @@
 import anyTest from "ava"
 import { spawn } from "node:child_process"
 import { fileURLToPath } from "node:url"
-import type { DesiredPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter, gobgpRouter } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { addLink, Bird, cleanUp, GoBgp, type Link } from "../../../support/session/routers.ts"
@@ -20,7 +20,7 @@ const peer = (
   link: Link,
   routes: RouteGroup[],
   settings: Partial<BgpPeerSettings> = {},
-): DesiredPeer => ({
+): DesiredBgpPeer => ({
   name: title,
   session: { myASN: 64512, peerASN: 64513, address: link.theirs, port: 179, holdSeconds: 90, ...settings },
   routes,

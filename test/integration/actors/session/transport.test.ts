@@ -1,7 +1,7 @@
 import anyTest from "ava"
 import { execFileSync } from "node:child_process"
 import { networkInterfaces } from "node:os"
-import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { birdRouter, vrfDevices } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"
 import { network } from "../../../support/session/network.ts"
@@ -17,7 +17,7 @@ const deviceOf = (address: string): string =>
   Object.entries(networkInterfaces()).find(([, all]) => all?.some((one) => one.address === address))?.[0] ?? ""
 
 const routes = [{ localPref: 250, communities: [], prefixes: ["198.51.100.7/32"] }]
-const peer = (title: string, address: string, settings: Partial<BgpPeerSettings> = {}): DesiredPeer => ({
+const peer = (title: string, address: string, settings: Partial<BgpPeerSettings> = {}): DesiredBgpPeer => ({
   name: title,
   session: { myASN: 64512, peerASN: 64513, address, port: 179, holdSeconds: 90, families: ["ipv4"], ...settings },
   routes,

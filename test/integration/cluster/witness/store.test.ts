@@ -7,7 +7,7 @@ import path from "node:path"
 import { once } from "node:events"
 import ava from "ava"
 import { parseSplitBrainWitnessUrl } from "../../../../daemon/witness/address.ts"
-import { openRedisWitnessStore } from "../../../../daemon/witness/redis-store.ts"
+import { openRedisSplitBrainStore } from "../../../../daemon/witness/redis-store.ts"
 import type {
   SplitBrainWitnessResponse,
   SplitBrainWitnessRequest,
@@ -42,7 +42,7 @@ async function store(
 ) {
   const address = parseSplitBrainWitnessUrl(url, { prefix: "troupe:", ...over })
   if (!address.ok) throw new Error(address.error)
-  const made = await openRedisWitnessStore(address.value)
+  const made = await openRedisSplitBrainStore(address.value)
   open.push(made)
   return made
 }

@@ -6,14 +6,14 @@ import { inspect, promisify } from "node:util"
 import ava from "ava"
 import type { WebhookCertificates, CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
 import {
-  issueCertificates,
+  issueWebhookCertificates,
   issueSelfSignedCertificate,
   issueServerCertificate,
 } from "../../../../kubernetes/certificates/issue.ts"
 import {
   describeCertificateRenewalReason,
-  checkCertificates,
-  type CertificatePems,
+  decideCertificateRenewal,
+  type CertificatePemFiles,
 } from "../../../../kubernetes/certificates/verdict.ts"
 import { requires } from "../../../support/requires.ts"
 
@@ -29,14 +29,17 @@ const nowMs = Date.UTC(2027, 0, 1)
 let made: WebhookCertificates
 let other: WebhookCertificates
 let ecKey: string
-let good: CertificatePems
+let good: CertificatePemFiles
 ava.before(async () => {
-  ;[made, other] = await Promise.all([issueCertificates(dnsName, nowMs), issueCertificates(dnsName, nowMs)])
+  ;[made, other] = await Promise.all([
+    issueWebhookCertificates(dnsName, nowMs),
+    issueWebhookCertificates(dnsName, nowMs),
+  ])
   ecKey = (await run("openssl", ["genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256"])).stdout
   good = pemsOf(made)
 })
 
-const pemsOf = ({ ca, server }: WebhookCertificates): CertificatePems => ({
+const pemsOf = ({ ca, server }: WebhookCertificates): CertificatePemFiles => ({
   "ca.crt": ca.cert,
   "ca.key": ca.key.reveal(),
   "tls.crt": server.cert,
@@ -79,7 +82,7 @@ test("a new server certificate keeps the CA", async (t) => {
   const server = await issueServerCertificate(made.ca, "x.y.svc", nowMs)
   t.not(server.cert, made.server.cert)
   const pems = pemsOf({ ca: made.ca, server })
-  t.deepEqual(checkCertificates(pems, "x.y.svc", nowMs), { decision: "keep", reasons: [] })
+  t.deepEqual(decideCertificateRenewal(pems, "x.y.svc", nowMs), { decision: "keep", reasons: [] })
 })
 
 test("the certificate of /metrics is its own CA, for localhost", async (t) => {
@@ -91,7 +94,7 @@ test("the certificate of /metrics is its own CA, for localhost", async (t) => {
 const forName = async (name: string) => (await issueServerCertificate(made.ca, name, nowMs)).cert
 test("each renewal reason renews the right certificates", async (t) => {
   const openssl = await selfMade()
-  const rows: readonly (readonly [string, CertificatePems, number, string, readonly string[]])[] = [
+  const rows: readonly (readonly [string, CertificatePemFiles, number, string, readonly string[]])[] = [
     ["all well", good, nowMs, "keep", []],
     ["89 days before the end is too late", good, nowMs + (3650 - 89) * dayMs, "renew-all", ["expires-soon"]],
     ["91 days before the end is not", good, nowMs + (3650 - 91) * dayMs, "keep", []],
@@ -129,7 +132,7 @@ test("each renewal reason renews the right certificates", async (t) => {
     ["an EC CA cannot sign", { ...openssl, "tls.key": "" }, Date.now(), "renew-all", ["unusable-ca-key", "missing"]],
   ]
   for (const [what, pems, atMs, decision, kinds] of rows) {
-    const verdict = checkCertificates(pems, dnsName, atMs)
+    const verdict = decideCertificateRenewal(pems, dnsName, atMs)
     t.is(verdict.decision, decision as typeof verdict.decision, what)
     t.deepEqual(
       verdict.reasons.map(({ kind }) => kind),
@@ -142,7 +145,7 @@ test("each renewal reason renews the right certificates", async (t) => {
 })
 
 /** Creates certificates as an administrator might by hand. */
-async function selfMade(): Promise<CertificatePems> {
+async function selfMade(): Promise<CertificatePemFiles> {
   const [caKey, ca, key, request, server] = ["ca.k", "ca.c", "s.k", "s.r", "s.c"].map((name) =>
     path.join(directory, name),
   )
@@ -172,6 +175,10 @@ test("no output contains a private key", (t) => {
   for (const text of [inspect(made, { depth: 9 }), JSON.stringify(made), String(made.ca.key)]) {
     t.false(text.includes("PRIVATE KEY"))
   }
-  const verdict = checkCertificates({ ...good, "tls.key": `${good["tls.key"]}trailing`, "ca.crt": "z" }, dnsName, nowMs)
+  const verdict = decideCertificateRenewal(
+    { ...good, "tls.key": `${good["tls.key"]}trailing`, "ca.crt": "z" },
+    dnsName,
+    nowMs,
+  )
   t.false(JSON.stringify(verdict).includes("PRIVATE"))
 })

@@ -3,7 +3,7 @@ import { replayDecisions } from "../../../../actors/history/replay.ts"
 import type { ActorTreeNode } from "../../../../supervision/introspection.ts"
 import { dualStack, service } from "../../../support/service.ts"
 import type { RandomNumberSource } from "../../../../supervision/environment.ts"
-import { createSimulator, type Simulator } from "../../../../supervision/simulator/environment.ts"
+import { createSimulator, type NetworkSimulator } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/supervision/harness.ts"
 import { disk } from "../../../support/history/disk.ts"
 import { startController, type RunningController, injectWriteFailures } from "../../../support/allocator/running.ts"
@@ -60,7 +60,7 @@ for (const victim of [
   })
 
 interface Chaos {
-  readonly simulator: Simulator
+  readonly simulator: NetworkSimulator
   readonly random: RandomNumberSource
   readonly running: RunningController
 }

@@ -1,5 +1,5 @@
 import ava from "ava"
-import { formatAddressRetentionRecords, maxRetentionRecordsBytes } from "../../../../config/address-records.ts"
+import { formatAddressRetentionRecords, maxAddressRetentionBytes } from "../../../../config/address-records.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { startSimulatedController as start } from "../../../support/allocator/simulated.ts"
 import { dualStack, service } from "../../../support/service.ts"
@@ -205,7 +205,7 @@ test("beyond the size limit the oldest records are dropped and counted", async (
   store.replace({ assignments: formatAddressRetentionRecords(new Map(records)) })
   await advance(40_000)
   const text = store.stored?.data["assignments"] ?? ""
-  t.true(text.length <= maxRetentionRecordsBytes)
+  t.true(text.length <= maxAddressRetentionBytes)
   t.deepEqual(
     ["/held ", "/s0 ", "/s9499 "].map((name) => text.includes(name)),
     [true, true, false],

@@ -8,7 +8,7 @@ import {
   type DesiredBfdSession,
 } from "../../../../actors/bfd/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import type { ActorEnvironment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
@@ -25,7 +25,7 @@ interface Node {
 }
 
 function node(
-  sim: Simulator,
+  sim: NetworkSimulator,
   name: string,
   address: string,
   peer: string,
@@ -67,7 +67,7 @@ const to = (peer: string, more: Partial<DesiredBfdSession["profile"]> = {}): Des
 /** BFD packets have no sequence numbers and must arrive in order, so the delay is constant. */
 const steady = [0.5, 0.5] as const
 
-async function pair(seed: number, loss = 0): Promise<{ sim: Simulator; a: Node; b: Node }> {
+async function pair(seed: number, loss = 0): Promise<{ sim: NetworkSimulator; a: Node; b: Node }> {
   const sim = createSimulator(seed, { network: { loss, delayMs: steady } })
   const a = node(sim, "a", "10.0.0.1", "10.0.0.2")
   const b = node(sim, "b", "10.0.0.2", "10.0.0.1")

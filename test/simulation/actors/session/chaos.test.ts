@@ -1,5 +1,5 @@
 import test from "ava"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { type SimulatedRouter, startRouter } from "../../../support/session/simulated-router.ts"
@@ -38,7 +38,7 @@ for (let seed = 1; seed <= (Number(process.env["SEEDS"]) || 12); seed++) {
     const everWanted = new Map<Router, Set<string>>(routers.map((router) => [router, new Set()]))
     const publish = (): void => {
       const peers = [...wanted].map(
-        ([router, prefixes]): DesiredPeer => ({
+        ([router, prefixes]): DesiredBgpPeer => ({
           name: router,
           session: { myASN: 64512, peerASN: 64513, address: addressOf(router), port: 179, holdSeconds: 90 },
           routes: [{ localPref: 0, communities: [], prefixes }],

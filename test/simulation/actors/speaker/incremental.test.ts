@@ -4,9 +4,9 @@ import assert from "node:assert/strict"
 import test from "ava"
 import fc from "fast-check"
 import type { GossipMember } from "../../../../cluster/messages.ts"
-import { hashAddress } from "../../../../cluster/node-meta.ts"
+import { hashIpAddress } from "../../../../cluster/node-meta.ts"
 import type { NodeFacts } from "../../../../config/facts.ts"
-import { maxLiveSpeakersAhead } from "../../../../decisions/announcement/failover-rank.ts"
+import { maxLiveSpeakersAheadOfStandby } from "../../../../decisions/announcement/failover-rank.ts"
 import { ip, node } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named } from "../../../support/configuration.ts"
 import type { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -58,7 +58,7 @@ const memberStates: readonly ((name: string, address: string) => GossipMember)[]
   (name) => troupeMember(name, "alive", { claims: [] }),
   (name) => troupeMember(name, "dead", { claims: [] }),
   (name) => troupeMember(name, "alive", { claims: [], drained: true }),
-  (name, claimed) => troupeMember(name, "alive", { claims: [{ address: hashAddress(ip(claimed)), epoch: 1 }] }),
+  (name, claimed) => troupeMember(name, "alive", { claims: [{ address: hashIpAddress(ip(claimed)), epoch: 1 }] }),
   (name) => (name === "alpha" ? member(name) : troupeMember(name, "left", { claims: [] })),
 ]
 
@@ -147,7 +147,10 @@ async function assertFullElections(speaker: Speaker): Promise<void> {
       .find((entry) => entry.ip === decision.ips[0])
       ?.ahead?.filter((name) => candidates.includes(name))
     if (place !== 0)
-      assert.deepEqual(ahead, place > 0 && place <= maxLiveSpeakersAhead ? candidates.slice(0, place) : undefined)
+      assert.deepEqual(
+        ahead,
+        place > 0 && place <= maxLiveSpeakersAheadOfStandby ? candidates.slice(0, place) : undefined,
+      )
   }
 }
 

@@ -3,7 +3,7 @@ import { gossipActor, type GossipActorMessage } from "../../../../cluster/gossip
 import type { GossipMember, GossipMemberList } from "../../../../cluster/messages.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createSimulator, type Simulator } from "../../../../supervision/simulator/environment.ts"
+import { createSimulator, type NetworkSimulator } from "../../../../supervision/simulator/environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 
 /** Runs rings of the real gossip actor on simulated machines, with sockets, timers and crashes. */
@@ -55,7 +55,7 @@ function owner(machine: Machine, peers: readonly string[]): Actor<null, null, Ow
 }
 
 interface Ring {
-  readonly simulator: Simulator
+  readonly simulator: NetworkSimulator
   readonly machines: Machine[]
   readonly boot: (machine: Machine) => void
   readonly at: (index: number) => Machine

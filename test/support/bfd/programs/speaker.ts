@@ -5,7 +5,7 @@ import type { BfdCommand, BfdReport, DesiredBfdSession } from "../../../../actor
 import type { BfdThreadConfig } from "../../../../daemon/threads/bfd.ts"
 import { createFileDescriptorTable } from "../../../../io/descriptors.ts"
 import type { Actor, Context, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 
@@ -71,7 +71,7 @@ const entry: ThreadEntryPoint<BfdCommand> = {
   url: new URL("../../../../daemon/threads/bfd.ts", import.meta.url).href,
   config,
 }
-const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {

@@ -1,10 +1,10 @@
-import type { ClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
 
 /** Creates a manually advanced clock. */
 export function clock() {
   let nowMs = 0
   const timers = new Set<{ atMs: number; run: () => void }>()
-  const time: ClientClock = {
+  const time: ApiClientClock = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     random: () => 0.5,

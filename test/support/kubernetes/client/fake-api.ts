@@ -7,7 +7,7 @@ import path from "node:path"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
 import type { ApiClientLogger } from "../../../../kubernetes/client/log.ts"
-import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 
 /** A scriptable API server, for failures that a correct one does not produce. */
@@ -241,7 +241,7 @@ export function kubeconfig(server: string, more: { cluster?: object; user?: obje
 
 export async function connectTo(
   api: { readonly url: string },
-  options: { time?: ClientClock; cluster?: object; user?: object } = {},
+  options: { time?: ApiClientClock; cluster?: object; user?: object } = {},
 ): Promise<ApiServerClient> {
   const file = path.join(temporaryDirectory(), "config")
   writeFileSync(file, kubeconfig(api.url, options))
@@ -253,7 +253,7 @@ export async function connectTo(
 const requestTimeoutsMs = [30_000, 60_000]
 
 /** Speeds up timers by `factor`. Request timeouts keep their full length, so that a busy machine causes no failure. */
-export const accelerated = (factor: number): ClientClock => ({
+export const accelerated = (factor: number): ApiClientClock => ({
   ...systemClock,
   monotonicMs: () => systemClock.monotonicMs() * factor,
   after: (delayMs, run) => systemClock.after(requestTimeoutsMs.includes(delayMs) ? delayMs : delayMs / factor, run),

@@ -2,8 +2,8 @@ import test from "ava"
 import fc from "fast-check"
 import { createAllocatorState } from "../../../../actors/allocator/allocator-state.ts"
 import {
-  findCachedPoolRefusal,
-  invalidateExhaustedPools,
+  findCachedPoolExhaustedResponse,
+  invalidateExhaustedPoolCache,
   cacheExhaustedPools,
 } from "../../../../actors/allocator/exhausted.ts"
 import type { ServiceReconcileResult } from "../../../../actors/allocator/messages.ts"
@@ -44,8 +44,8 @@ test("the cached refusal equals the pool's own", (t) => {
       for (const key of ["a", "b"]) table.take(terms(key + family), [family])
     for (const families of [["ipv4"], ["ipv6"], ["ipv4", "ipv6"]] as const) {
       const request = { kind: "take", pool: "p", terms: terms("new"), families, keep: [] } as const
-      t.deepEqual(findCachedPoolRefusal(new Set(["p"]), request), table.take(request.terms, families))
-      t.is(findCachedPoolRefusal(new Set(["q"]), request), undefined)
+      t.deepEqual(findCachedPoolExhaustedResponse(new Set(["p"]), request), table.take(request.terms, families))
+      t.is(findCachedPoolExhaustedResponse(new Set(["q"]), request), undefined)
     }
   }
 })
@@ -53,19 +53,22 @@ test("the cached refusal equals the pool's own", (t) => {
 test("requests with a sharing key or a specific address bypass the cache", (t) => {
   const exhausted = new Set(["p"])
   const take = { kind: "take", pool: "p", families: ["ipv4"], keep: [] } as const
-  t.is(findCachedPoolRefusal(exhausted, { ...take, terms: terms("new", "key") }), undefined)
-  t.is(findCachedPoolRefusal(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }), undefined)
+  t.is(findCachedPoolExhaustedResponse(exhausted, { ...take, terms: terms("new", "key") }), undefined)
+  t.is(
+    findCachedPoolExhaustedResponse(exhausted, { kind: "assign", pool: "p", terms: terms("new"), addresses: [] }),
+    undefined,
+  )
 })
 
 test("a pool is cached as exhausted when all families are full, until it releases an address", (t) => {
   const now = state()
   cacheExhaustedPools(now, [refusal("a"), refusal("b", ["ipv6"]), refusal("c")], false)
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  invalidateExhaustedPools(now, "b")
+  invalidateExhaustedPoolCache(now, "b")
   t.deepEqual([...now.directory.exhausted], ["a", "c"])
-  invalidateExhaustedPools(now, "a")
+  invalidateExhaustedPoolCache(now, "a")
   t.deepEqual([...now.directory.exhausted], ["c"])
-  invalidateExhaustedPools(now)
+  invalidateExhaustedPoolCache(now)
   t.deepEqual([...now.directory.exhausted], [])
 })
 

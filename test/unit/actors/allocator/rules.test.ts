@@ -1,8 +1,8 @@
 import test from "ava"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
-import { sortServicesForAddressAdoption } from "../../../../actors/allocator/allocator-state.ts"
+import { sortServicesForAddressRestore } from "../../../../actors/allocator/allocator-state.ts"
 import { countPoolCapacity } from "../../../../decisions/allocation/capacity.ts"
-import { needsReconcile } from "../../../../actors/allocator/allocator.ts"
+import { needsAllocationReconcile } from "../../../../actors/allocator/allocator.ts"
 import { addressAssignedConditionType } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import { getIpFamilyOrDualStack } from "../../../../decisions/allocation/families.ts"
@@ -444,7 +444,7 @@ for (const [addresses, avoidBuggyIPs, want] of [
 
 test("of two Services with the same address, the one with more addresses keeps it, then the first by name", (t) => {
   const entry = (...addresses: string[]) => ({ facts: service("ns/x", holding(...addresses)), last: undefined })
-  const order = sortServicesForAddressAdoption([
+  const order = sortServicesForAddressRestore([
     ["ns/waits", entry()],
     ["ns/b", entry("10.0.0.1")],
     ["ns/a", entry("10.0.0.1")],
@@ -470,7 +470,7 @@ for (const [what, facts, want] of [
     true,
   ],
 ] as const satisfies readonly (readonly [string, Partial<ServiceFacts>, boolean])[])
-  test(`reconcile: ${what}`, (t) => t.is(needsReconcile(service("ns/web", facts)), want))
+  test(`reconcile: ${what}`, (t) => t.is(needsAllocationReconcile(service("ns/web", facts)), want))
 
 // Log messages and keys match MetalLB's.
 

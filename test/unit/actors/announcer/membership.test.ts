@@ -3,7 +3,7 @@ import {
   receiveGossipMembers,
   type GossipMembership,
   initialGossipMembership,
-  acceptGossipMembers,
+  useGossipMembersForElections,
   restartGossipMembershipWait,
 } from "../../../../actors/announcer/members.ts"
 import type { GossipMember } from "../../../../cluster/messages.ts"
@@ -30,7 +30,7 @@ test("alive and suspect members count, dead and departed ones do not", (t) => {
 test("an incomplete member list is accepted only after the start-up wait", (t) => {
   const alone = receiveGossipMembers(initialGossipMembership, ring({ a: "alive" }), pods)
   t.is(inForce(alone), "unknown")
-  t.is(inForce(acceptGossipMembers(alone)), "a")
+  t.is(inForce(useGossipMembersForElections(alone)), "a")
   t.is(inForce(receiveGossipMembers(alone, ring({ a: "alive", b: "alive", c: "alive" }), pods)), "abc")
 })
 
@@ -53,6 +53,6 @@ test("restarted gossip must list all previous speakers, alive or dead", (t) => {
 })
 
 test("the start-up wait does not end without a member list", (t) => {
-  t.is(inForce(acceptGossipMembers(initialGossipMembership)), "unknown")
-  t.false(acceptGossipMembers(initialGossipMembership).isSettled)
+  t.is(inForce(useGossipMembersForElections(initialGossipMembership)), "unknown")
+  t.false(useGossipMembersForElections(initialGossipMembership).isSettled)
 })

@@ -1,9 +1,9 @@
 import test from "ava"
 import { selectDesiredPeers } from "../../../../actors/peers/sessions.ts"
-import { diffPeers } from "../../../../actors/peers/changes.ts"
+import { diffDesiredBgpPeers } from "../../../../actors/peers/changes.ts"
 import { SecretText } from "../../../../config/secret-text.ts"
 import type { ValidatedBgpPeer, BgpPeerSessionSettings } from "../../../../config/snapshot.ts"
-import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 
 const session = { myASN: 64500, peerASN: 64501, address: "192.0.2.1", port: 179, holdSeconds: 90 }
 const peer: ValidatedBgpPeer = { name: "p", nodeSelectors: [], session }
@@ -38,7 +38,7 @@ test("a peer whose password could not be read gets no session instead of an unsi
   t.deepEqual(sessionsOf({ ...peer, isPasswordUnread: true }), [])
 })
 
-const desired = (name: string, more: Partial<BgpPeerSettings> = {}): DesiredPeer => ({
+const desired = (name: string, more: Partial<BgpPeerSettings> = {}): DesiredBgpPeer => ({
   name,
   session: { ...session, ...more },
   routes: [],
@@ -47,14 +47,14 @@ const address = session.address
 const all = new Set(["a", "b"])
 
 test("started and stopped sessions are listed with their reasons", (t) => {
-  t.deepEqual(diffPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
-  t.deepEqual(diffPeers([desired("a")], [], new Set()), [
+  t.deepEqual(diffDesiredBgpPeers([], [desired("a")], all), [{ kind: "added", name: "a", address }])
+  t.deepEqual(diffDesiredBgpPeers([desired("a")], [], new Set()), [
     { kind: "removed", name: "a", address, reason: "removedFromConfig" },
   ])
-  t.deepEqual(diffPeers([desired("a")], [], all), [
+  t.deepEqual(diffDesiredBgpPeers([desired("a")], [], all), [
     { kind: "removed", name: "a", address, reason: "filteredByNodeSelector" },
   ])
-  t.deepEqual(diffPeers([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
+  t.deepEqual(diffDesiredBgpPeers([desired("a"), desired("b")], [desired("a"), desired("b", { password: "x" })], all), [
     { kind: "removed", name: "b", address, reason: "removedFromConfig" },
     { kind: "added", name: "b", address },
   ])
@@ -62,6 +62,6 @@ test("started and stopped sessions are listed with their reasons", (t) => {
 
 test("route changes start or stop no session", (t) => {
   const routes = [{ localPref: 0, communities: [], prefixes: ["192.0.2.0/24"] }]
-  const withRoutes: DesiredPeer = { ...desired("a"), routes }
-  t.deepEqual(diffPeers([desired("a")], [withRoutes], all), [])
+  const withRoutes: DesiredBgpPeer = { ...desired("a"), routes }
+  t.deepEqual(diffDesiredBgpPeers([desired("a")], [withRoutes], all), [])
 })

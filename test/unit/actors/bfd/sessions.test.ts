@@ -1,15 +1,15 @@
 import test from "ava"
 import {
-  findEchoDropReason,
+  findBfdEchoDropReason,
   buildBfdSessionLookupTable,
   type BfdPacketInfo,
   findSessionForBfdPacket,
   type BfdSessionLookupEntry,
 } from "../../../../actors/bfd/demultiplex.ts"
 import { toBfdSessionKey, type DesiredBfdSession } from "../../../../actors/bfd/messages.ts"
-import { selectSingleOrMultihop } from "../../../../actors/bfd/hops.ts"
+import { selectBfdSingleOrMultihop } from "../../../../actors/bfd/hops.ts"
 import { BfdReceiver } from "../../../../actors/bfd/receiver.ts"
-import { maxBfdSessions, resolveBfdSession, listBfdSourcePorts } from "../../../../actors/bfd/settings.ts"
+import { maxBfdSessions, validateAndConvertBfdSettings, listBfdSourcePorts } from "../../../../actors/bfd/settings.ts"
 import type { BfdPacket } from "../../../../protocols/bfd/packet.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import type { ActorEnvironment } from "../../../../supervision/environment.ts"
@@ -101,7 +101,7 @@ test("RFC 5881 §4: source ports start at 49152 and are unique per session", (t)
 const one: DesiredBfdSession = { peer: "192.0.2.1", multihop: false, profile: {} }
 
 test("an empty profile means FRR's defaults", (t) => {
-  t.deepEqual(resolveBfdSession(one), {
+  t.deepEqual(validateAndConvertBfdSettings(one), {
     ok: true,
     value: {
       peer: "192.0.2.1",
@@ -126,7 +126,7 @@ const invalidCases: readonly (readonly [desired: Partial<DesiredBfdSession>, err
 ]
 for (const [desired, error] of invalidCases) {
   test(`invalid settings are rejected: ${JSON.stringify(desired)}`, (t) => {
-    const plan = resolveBfdSession({ ...one, ...desired })
+    const plan = validateAndConvertBfdSettings({ ...one, ...desired })
     t.false(plan.ok)
     t.regex(plan.ok ? "" : plan.error, error)
   })
@@ -135,7 +135,7 @@ for (const [desired, error] of invalidCases) {
 test("Echo is disabled with a reason where it is not possible", (t) => {
   const profile = { echoMode: true, echoInterval: 20 }
   const without = (desired: Partial<DesiredBfdSession>): string | undefined => {
-    const plan = resolveBfdSession({ ...one, ...desired, profile })
+    const plan = validateAndConvertBfdSettings({ ...one, ...desired, profile })
     return plan.ok ? (plan.value.withoutEcho ?? `every ${plan.value.settings.echoIntervalUs} µs`) : plan.error
   }
   t.is(without({}), "every 20000 µs")
@@ -187,7 +187,7 @@ const hopRows: readonly (readonly [
 ]
 for (const [what, desired, known, multihop] of hopRows)
   test(`single-hop or multihop: ${what}`, (t) =>
-    t.is(selectSingleOrMultihop({ ...one, ...desired }, known).multihop, multihop))
+    t.is(selectBfdSingleOrMultihop({ ...one, ...desired }, known).multihop, multihop))
 
 test("a recreated VRF gets a new socket", (t) => {
   const environment = createSimulator(1).environment("a")
@@ -215,7 +215,7 @@ test("a recreated VRF gets a new socket", (t) => {
 })
 
 test("only Echo packets of a single-hop peer are returned", (t) => {
-  t.is(findEchoDropReason(directory, envelope()), undefined)
-  t.is(findEchoDropReason(directory, envelope({ ttl: 254 })), "ttl")
-  t.is(findEchoDropReason(directory, envelope({ from: "192.0.2.99" })), "no-session")
+  t.is(findBfdEchoDropReason(directory, envelope()), undefined)
+  t.is(findBfdEchoDropReason(directory, envelope({ ttl: 254 })), "ttl")
+  t.is(findBfdEchoDropReason(directory, envelope({ from: "192.0.2.99" })), "no-session")
 })

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { embeddedCluster, ours, send } from "../../../support/kubernetes/client/embedded-cluster.ts"
@@ -10,7 +10,7 @@ import { frrK8sDefinitions } from "../../../support/frr/kinds.ts"
 
 const group = "frrk8s.metallb.io/v1beta1"
 const at = `/apis/${group}/namespaces/${ours}/frrconfigurations`
-const configurationOf = (...peers: DesiredPeer[]) => buildFrrConfiguration(peers).configuration
+const configurationOf = (...peers: DesiredBgpPeer[]) => buildFrrConfiguration(peers).configuration
 
 async function frrK8s(t: ExecutionContext, { installed = true } = {}) {
   const cluster = await embeddedCluster(t)

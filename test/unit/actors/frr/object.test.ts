@@ -1,10 +1,11 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
-const specOf = (...peers: DesiredPeer[]) => toFrrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
+const specOf = (...peers: DesiredBgpPeer[]) =>
+  toFrrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
 const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "node-a" } }
 
 test("one neighbour and one Service give the same object as MetalLB", (t) => {

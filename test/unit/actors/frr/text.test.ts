@@ -1,11 +1,12 @@
 import test from "ava"
 import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
 
 const options = { hostname: "node-a", logLevel: "informational" }
-const textOf = (...peers: DesiredPeer[]): string => renderFrrConf(buildFrrConfiguration(peers).configuration, options)
+const textOf = (...peers: DesiredBgpPeer[]): string =>
+  renderFrrConf(buildFrrConfiguration(peers).configuration, options)
 
 test("one neighbour and one Service give the same file as MetalLB", (t) => {
   t.is(
@@ -91,7 +92,7 @@ test("an unnumbered peer in a VRF is named after interface and VRF, and has both
 })
 
 test("every setting of a neighbour has its line, in MetalLB's order", (t) => {
-  const peer: DesiredPeer = {
+  const peer: DesiredBgpPeer = {
     ...withSession(exampleRouter, {
       address: "fd00::1",
       myASN: 64999,
@@ -150,7 +151,7 @@ test("every setting of a neighbour has its line, in MetalLB's order", (t) => {
 
 test("an external IPv6 neighbour on the link has the connected check disabled", (t) => {
   const line = "neighbor fd00::1 disable-connected-check"
-  const at = (session: Partial<DesiredPeer["session"]>) =>
+  const at = (session: Partial<DesiredBgpPeer["session"]>) =>
     textOf(withSession(exampleRouter, { address: "fd00::1", ...session })).includes(line)
   t.true(at({}))
   t.true(at({ peerASN: "external" }))

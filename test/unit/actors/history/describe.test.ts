@@ -1,6 +1,6 @@
 import test from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { historyActor, historyRef } from "../../../../actors/history/history.ts"
+import { historyActor, historyActorRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryPage } from "../../../../actors/history/messages.ts"
 import { describeHistoryEntry } from "../../../../actors/history/describe.ts"
 import type { BgpSessionReport } from "../../../../actors/session/messages.ts"
@@ -24,7 +24,7 @@ const session: BgpSessionReport = {
 }
 
 test("a speaker's events are described in order", async (t) => {
-  const it = await speaker({ history: historyRef })
+  const it = await speaker({ history: historyActorRef })
   it.system.spawn({
     id: "history",
     actor: historyActor,
@@ -34,7 +34,7 @@ test("a speaker's events are described in order", async (t) => {
   await it.pass(2000)
   const describeAll = async (): Promise<readonly string[]> => {
     const reply = it.system.ask<HistoryCommand, HistoryPage>(
-      historyRef,
+      historyActorRef,
       (replyTo) => ({ kind: "read", query: { subjects: [] }, waitMs: 0, replyTo }),
       1000,
     )

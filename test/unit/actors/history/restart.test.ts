@@ -3,11 +3,11 @@ import os from "node:os"
 import path from "node:path"
 import test, { type ExecutionContext } from "ava"
 import type { HistoryEntry } from "../../../../actors/history/entry.ts"
-import { historyActor, historyMailbox, historyRef } from "../../../../actors/history/history.ts"
+import { historyActor, historyActorMailboxLimits, historyActorRef } from "../../../../actors/history/history.ts"
 import type { HistoryCommand, HistoryMetrics, HistoryPage } from "../../../../actors/history/messages.ts"
 import { HistoryFileWriter } from "../../../../daemon/history-files.ts"
 import { pollUntil } from "../../../../lab/wait.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import { service } from "../../../support/announcer/facts.ts"
@@ -25,7 +25,7 @@ const answerWithinMs = 60_000
 
 /** Starts the history of one process. */
 function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
-  const system = startActorSystem({ name: "history", environment: createRealEnvironment(), log: silent })
+  const system = startActorSystem({ name: "history", environment: createRealActorEnvironment(), log: silent })
   const files = new HistoryFileWriter(file, maxEntries * 400, silent)
   t.teardown(async () => {
     await system.stop()
@@ -36,10 +36,10 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     id: "history",
     actor: historyActor,
     config: { maxEntries, files },
-    mailbox: historyMailbox,
+    mailbox: historyActorMailboxLimits,
   })
   const query = async <R>(make: (replyTo: ActorRef<R>) => HistoryCommand): Promise<R> => {
-    const reply = await system.ask<HistoryCommand, R>(historyRef, make, answerWithinMs)
+    const reply = await system.ask<HistoryCommand, R>(historyActorRef, make, answerWithinMs)
     if (!reply.ok) throw new Error(JSON.stringify(reply.error))
     return reply.value
   }
@@ -52,7 +52,7 @@ function startProcess(t: ExecutionContext, file: string, maxEntries = 1000) {
     }))
   return {
     system,
-    record: (entry: HistoryEntry) => system.send(historyRef, { kind: "entry", entry }),
+    record: (entry: HistoryEntry) => system.send(historyActorRef, { kind: "entry", entry }),
     read,
     counts: () => query<HistoryMetrics>((replyTo) => ({ kind: "metrics", replyTo })),
     entries: async () => (await read()).lines.map((line) => JSON.parse(line) as HistoryEntry),
@@ -110,7 +110,7 @@ test.serial("files stay small with many Services, and the newest contains their 
     const [name, address] = [`web-${i}`, `10.0.${i >> 8}.${i & 255}`]
     const facts = service({ key: `default/${name}`, name, labels: { team: "x".repeat(500) }, ingress: [] })
     const condition = { status: "True", reason: "Assigned", message: `assigned at ${atMs}` } as const
-    one.system.send(historyRef, {
+    one.system.send(historyActorRef, {
       kind: "addresses-decided",
       atMs,
       service: facts.key,

@@ -1,7 +1,7 @@
 import test from "ava"
 import {
   queueGratuitousAnnouncements,
-  type AnnouncementBursts,
+  type GratuitousAnnouncementSchedule,
   updateAnnouncementBursts,
   getNextAnnouncementDelayMs,
   takeDueAnnouncements,
@@ -21,11 +21,11 @@ const set = (...ips: readonly Ip[]): ReadonlySet<Ip> => new Set(ips)
 
 /** Returns the virtual times at which each address was announced. */
 function run(
-  bursts: AnnouncementBursts,
+  bursts: GratuitousAnnouncementSchedule,
   fromMs: number,
   untilMs: number,
   repeatMs?: number,
-): [string[], AnnouncementBursts] {
+): [string[], GratuitousAnnouncementSchedule] {
   const sent: string[] = []
   let [now, rest] = [fromMs, bursts]
   for (;;) {

@@ -5,7 +5,7 @@ import type { Layer2Command, Layer2Report, Layer2AddressTableUpdate } from "../.
 import { buildArpFrame, decodeArp, arpOperations } from "../../../../protocols/arp/packet.ts"
 import { broadcastMac, formatMac } from "../../../../protocols/ethernet/mac.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import type { PacketSocketApi, PacketSocket, ActorEnvironment } from "../../../../supervision/environment.ts"
 import { recordingLog } from "../../../support/supervision/harness.ts"
@@ -25,7 +25,7 @@ interface Seen {
 }
 
 interface Fixture {
-  readonly sim: Simulator
+  readonly sim: NetworkSimulator
   readonly log: ReturnType<typeof recordingLog>
   /** The ARP packets that `b` received. */
   readonly seen: Seen[]
@@ -89,7 +89,7 @@ function setUp(change: (packets: PacketSocketApi) => Partial<PacketSocketApi> = 
   }
 }
 
-function listen(sim: Simulator, seen: Seen[]): { readonly socket: PacketSocket; readonly mac: Uint8Array } {
+function listen(sim: NetworkSimulator, seen: Seen[]): { readonly socket: PacketSocket; readonly mac: Uint8Array } {
   const { packets } = sim.environment("b", { interfaces: [{ name: "eth0", segment: "lan", addresses: ["10.0.0.2"] }] })
   const links = packets.interfaces()
   const eth0 = links.ok ? links.value[0] : undefined

@@ -1,6 +1,6 @@
 import test from "ava"
 import { getAnnouncementLocation } from "../../../../actors/layer2/answers.ts"
-import { compileInterfacePattern, decideInterfaceProtocols } from "../../../../actors/layer2/selection.ts"
+import { compileInterfacePattern, decideInterfaceArpNdpSupport } from "../../../../actors/layer2/selection.ts"
 import type { NetworkInterface } from "../../../../supervision/environment.ts"
 
 const linkLocal = { address: "fe80::1", prefixLength: 64, tentative: false }
@@ -39,7 +39,7 @@ const shipped = [
 function judge(change: Partial<NetworkInterface>, pattern?: string) {
   const exclude = compileInterfacePattern("excludeInterfaces", pattern)
   if (!exclude.ok) throw new Error(exclude.error.message)
-  const { decision, reasons } = decideInterfaceProtocols({ ...ethernet, ...change }, exclude.value)
+  const { decision, reasons } = decideInterfaceArpNdpSupport({ ...ethernet, ...change }, exclude.value)
   return { ...decision, reasons: reasons.map(({ rule }) => rule).join() }
 }
 

@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from "ava"
 import { routerAdvertiserActor } from "../../../../actors/session/advertiser.ts"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../supervision/system.ts"
 import type { SocketApi } from "../../../../supervision/environment.ts"
 import { type LogLine, startSpeaker, until } from "../../../support/session/system.ts"
@@ -22,7 +22,7 @@ async function advertise(t: ExecutionContext, outcomes: readonly SendResult[], r
     (level: LogLine["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
       void lines.push({ level, message, fields })
-  const environment = createRealEnvironment({
+  const environment = createRealActorEnvironment({
     clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
     timers: {
       after(delayMs, run) {
@@ -102,7 +102,7 @@ test.serial("each link with an unnumbered peer has one sender, until its last su
     },
   })
   t.teardown(() => speaker.system.stop())
-  const peer = (name: string, address: string, device?: string): DesiredPeer => ({
+  const peer = (name: string, address: string, device?: string): DesiredBgpPeer => ({
     name,
     session: omitUndefined({
       myASN: 64512,

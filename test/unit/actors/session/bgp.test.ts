@@ -1,7 +1,7 @@
 import test from "ava"
 import type {
   BgpCommand,
-  DesiredPeer,
+  DesiredBgpPeer,
   RouteGroup,
   AdvertisedRoutesReport,
   BgpPeerSettings,
@@ -24,7 +24,7 @@ function peer(
   fake: FakePeer,
   routes: RouteGroup[],
   settings: Partial<BgpPeerSettings> = {},
-): DesiredPeer {
+): DesiredBgpPeer {
   const { port } = fake
   return {
     name,

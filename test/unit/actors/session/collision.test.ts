@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from "ava"
 import net from "node:net"
-import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
 import { decode, encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
@@ -44,7 +44,7 @@ function call(t: ExecutionContext, port: number, localAddress = "127.0.0.1"): Ca
 }
 
 const keepalive = { kind: "keepalive" } as const
-const open = (asn = 64513) => buildOpenMessage(asn, 90, "192.0.2.200" as Ip, defaultCapabilityOffer)
+const open = (asn = 64513) => buildOpenMessage(asn, 90, "192.0.2.200" as Ip, defaultOfferedBgpCapabilities)
 const has = (messages: readonly ReceivedBgpMessage[], kind: ReceivedBgpMessage["kind"]): boolean =>
   messages.some((one) => one.kind === kind)
 const summarize = (messages: readonly ReceivedBgpMessage[]): string[] =>
@@ -66,7 +66,7 @@ async function bothWays(t: ExecutionContext, settings: Partial<BgpPeerSettings>)
   const address = spare.address()
   const port = typeof address === "object" && address !== null ? address.port : 0
   await new Promise((resolve) => spare.close(resolve))
-  const peer: DesiredPeer = {
+  const peer: DesiredBgpPeer = {
     name: "a",
     session: {
       myASN: 64512,
@@ -215,7 +215,9 @@ function connectFrom(
 ): { routes: number; readonly refused: string[] } {
   const seen = { routes: 0, refused: [] as string[] }
   const restart = { seconds: 120, restarting: true }
-  const offer = gracefulRestart ? { ...defaultCapabilityOffer, gracefulRestart: restart } : defaultCapabilityOffer
+  const offer = gracefulRestart
+    ? { ...defaultOfferedBgpCapabilities, gracefulRestart: restart }
+    : defaultOfferedBgpCapabilities
   let rest: Uint8Array = new Uint8Array(0)
   const send = (message: OutgoingBgpMessage): void => void tcp.send(encode(message, { fourOctet: true }))
   const tcp = environment.network.connectTcp(

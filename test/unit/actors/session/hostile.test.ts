@@ -1,5 +1,5 @@
 import test from "ava"
-import type { DesiredPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { encode, type OutgoingBgpMessage } from "../../../../protocols/bgp/packet.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
@@ -13,7 +13,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 const holdSeconds = 3600
 const own = Array.from({ length: 1000 }, (_, i) => `198.18.${i >> 8}.${i & 255}/32`)
 
-function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredPeer {
+function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredBgpPeer {
   return {
     name,
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds, ...settings },

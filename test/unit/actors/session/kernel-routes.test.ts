@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { DesiredPeer } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import {
   diffKernelRoutingState,
   type ImportedPeerRoutes,
@@ -7,7 +7,7 @@ import {
   type NextHopResolver,
 } from "../../../../actors/session/kernel-plan.ts"
 import { buildEndOfRib, type BgpUpdateMessage } from "../../../../protocols/bgp/update.ts"
-import { buildOpenMessage, defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { buildOpenMessage, defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
 import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix, type Prefix } from "../../../../protocols/prefix.ts"
@@ -162,7 +162,7 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
     answer(message, connection: FakeConnection) {
       if (message.kind === "open") {
         connection.send(
-          buildOpenMessage(64513, 90, "192.0.2.200" as Ip, { ...defaultCapabilityOffer, routeRefresh: true }),
+          buildOpenMessage(64513, 90, "192.0.2.200" as Ip, { ...defaultOfferedBgpCapabilities, routeRefresh: true }),
         )
         connection.send({ kind: "keepalive" })
         connection.send(announce(...first))
@@ -175,7 +175,7 @@ async function stage(t: ExecutionContext, maximum: number, ...first: string[]) {
     await speaker.system.stop()
     fake.close()
   })
-  const peer: DesiredPeer = {
+  const peer: DesiredBgpPeer = {
     name: "a",
     session: {
       myASN: 64512,

@@ -1,9 +1,9 @@
 import test from "ava"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import type { DesiredPeer, BgpSessionReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
+import type { DesiredBgpPeer, BgpSessionReport, BgpPeerSettings } from "../../../../actors/session/messages.ts"
 import { encode, type OutgoingBgpMessage, type ReceivedBgpMessage } from "../../../../protocols/bgp/packet.ts"
-import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
+import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
 import { type FakePeer, type FakeConnection, startFakePeer } from "../../../support/session/fake-peer.ts"
@@ -12,7 +12,7 @@ import { type Speaker, startSpeaker, until } from "../../../support/session/syst
 /** A misbehaving peer beside a healthy one. Checks the reported error and the effect on the healthy session. */
 
 const prefixes = ["10.0.0.1/32", "10.0.0.2/32"]
-function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredPeer {
+function peer(name: string, { port }: FakePeer, settings: Partial<BgpPeerSettings> = {}): DesiredBgpPeer {
   return {
     name,
     session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
@@ -34,7 +34,7 @@ interface Opened {
   readonly asn?: number
   readonly holdSeconds?: number
   readonly identifier?: string
-  readonly offer?: CapabilityOffer
+  readonly offer?: OfferedBgpCapabilities
 }
 const open = ({ asn = 64513, holdSeconds = 90, identifier = "192.0.2.9", offer }: Opened): OutgoingBgpMessage =>
   buildOpenMessage(asn, holdSeconds, identifier as Ip, offer)

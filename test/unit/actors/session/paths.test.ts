@@ -1,17 +1,17 @@
 import test from "ava"
-import type { BgpCommand, DesiredPeer, BfdPathState } from "../../../../actors/session/messages.ts"
+import type { BgpCommand, DesiredBgpPeer, BgpPeerBfdState } from "../../../../actors/session/messages.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
-import { defaultCapabilityOffer } from "../../../../protocols/bgp/open.ts"
+import { defaultOfferedBgpCapabilities } from "../../../../protocols/bgp/open.ts"
 import { createActorRef } from "../../../../supervision/system.ts"
 import { type FakePeer, startFakePeer } from "../../../support/session/fake-peer.ts"
 import { type Speaker, startSpeaker, until } from "../../../support/session/system.ts"
 
-const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredPeer["session"]> = {}): DesiredPeer => ({
+const peer = (name: string, { port }: FakePeer, settings: Partial<DesiredBgpPeer["session"]> = {}): DesiredBgpPeer => ({
   name,
   session: { myASN: 64512, peerASN: 64513, address: "127.0.0.1", port, holdSeconds: 90, ...settings },
   routes: [{ localPref: 0, communities: [], prefixes: ["10.0.0.1/32"] }],
 })
-const sendPaths = ({ system }: Speaker, paths: Readonly<Record<string, BfdPathState>>): void =>
+const sendPaths = ({ system }: Speaker, paths: Readonly<Record<string, BgpPeerBfdState>>): void =>
   system.send(createActorRef<BgpCommand>("/speaker/bgp"), { kind: "paths", paths })
 const notifications = ({ connections }: FakePeer): string[] =>
   connections.flatMap(({ messages }) =>
@@ -88,7 +88,7 @@ test.serial("BFD Up ends the wait for the next connection attempt", async (t) =>
 })
 
 test.serial("a peer that keeps routes after a NOTIFICATION gets a Hard Reset (RFC 8538)", async (t) => {
-  const offer = { ...defaultCapabilityOffer, gracefulRestart: { seconds: 60, restarting: false } }
+  const offer = { ...defaultOfferedBgpCapabilities, gracefulRestart: { seconds: 60, restarting: false } }
   const fake = await startFakePeer({ offer })
   const speaker = startSpeaker()
   speaker.want(peer("a", fake, { gracefulRestart: { seconds: 120 } }))

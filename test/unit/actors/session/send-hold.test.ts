@@ -3,9 +3,9 @@ import { once } from "node:events"
 import net from "node:net"
 import test, { type ExecutionContext } from "ava"
 import { openBgpConnection } from "../../../../actors/session/connection.ts"
-import { createSentAndReceivedCounters } from "../../../../actors/session/counters.ts"
+import { createBgpSentAndReceivedCounters } from "../../../../actors/session/counters.ts"
 import type { BgpFsmEvent } from "../../../../protocols/bgp/session.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { until } from "../../../support/session/system.ts"
 
@@ -18,9 +18,9 @@ async function withFullBuffer(t: ExecutionContext) {
   const simulator = createSimulator(1)
   const seen = { events: [] as BgpFsmEvent[], drained: false, gone: false }
   const connection = openBgpConnection(
-    createRealEnvironment({ timers: simulator.environment("node").timers }),
+    createRealActorEnvironment({ timers: simulator.environment("node").timers }),
     { address, port, timeoutMs: 30_000 },
-    { counters: createSentAndReceivedCounters(), shouldKeepUpdates: false },
+    { counters: createBgpSentAndReceivedCounters(), shouldKeepUpdates: false },
     {
       events: (events) => seen.events.push(...events),
       drained: () => (seen.drained = true),

@@ -5,7 +5,7 @@ import { gossipActor } from "../../../../cluster/gossip.ts"
 import type { GossipCommand } from "../../../../cluster/messages.ts"
 import { GossipKeyRotation } from "../../../../daemon/keyring.ts"
 import type { Actor, Log, ThreadEntryPoint } from "../../../../supervision/actor.ts"
-import { type Simulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
+import { type NetworkSimulator, createSimulator } from "../../../../supervision/simulator/environment.ts"
 import { createActorRef, startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { node } from "../../../support/announcer/facts.ts"
 import { MemoryClusterApi } from "../../../support/memory-cluster-api.ts"
@@ -21,7 +21,7 @@ const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
 const addressOf = (host: string) => `10.0.0.${hosts.indexOf(host) + 1}`
 
 interface Ring {
-  readonly sim: Simulator
+  readonly sim: NetworkSimulator
   /** The addresses that each live host answers for. */
   readonly tables: Map<string, readonly string[]>
   /** Every published table, with its host. */

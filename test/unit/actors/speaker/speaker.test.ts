@@ -1,7 +1,7 @@
 import test from "ava"
 import type { SpeakerMessage } from "../../../../actors/speaker.ts"
 import { checkSpeakerHealth } from "../../../../admin/status/checks.ts"
-import { summarizeChecks } from "../../../../diagnosis/summary.ts"
+import { summarizeDiagnosticChecks } from "../../../../diagnosis/summary.ts"
 import { endpoints, node, service } from "../../../support/announcer/facts.ts"
 import { bgpNamed, l2Named, peerNamed, poolNamed } from "../../../support/configuration.ts"
 import { member, plain, pods, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -498,7 +498,7 @@ test("a speaker joins the ring only when it is ready to announce", async (t) => 
   const reason = "this speaker has not joined all other speakers yet; waiting for"
   t.is(harness.logged(`${reason} a valid configuration`).length, 1)
   t.regex(
-    summarizeChecks(checkSpeakerHealth([await harness.status()])).failed.join(),
+    summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a valid/,
   )
   await harness.change((cluster) => cluster.configure(plain))
@@ -521,7 +521,7 @@ test("a speaker logs unreachable speakers once, until it reaches them", async (t
     harness.logged("this speaker has not joined all other speakers yet; waiting for a reply from 10.0.0.2").length,
     1,
   )
-  const shown = async () => summarizeChecks(checkSpeakerHealth([await harness.status()])).failed.join()
+  const shown = async () => summarizeDiagnosticChecks(checkSpeakerHealth([await harness.status()])).failed.join()
   t.regex(
     await shown(),
     /charlie: The speaker has not joined gossip yet\. It is waiting for a reply from 10\.0\.0\.2$/m,

@@ -2,7 +2,7 @@
 import test from "ava"
 import { maxServiceProblemsPerReport, speakerReportTtlMs } from "../../../../config/cluster-api.ts"
 import { splitBrainCondition } from "../../../../decisions/service-conditions.ts"
-import type { Layer2Event } from "../../../../actors/layer2/messages.ts"
+import type { Layer2OwnershipEvent } from "../../../../actors/layer2/messages.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { ip } from "../../../support/arp/frames.ts"
 import { member, put, type Speaker, speaker } from "../../../support/speaker/harness.ts"
@@ -11,7 +11,7 @@ const wire = { liveness: true, conflictPolicy: "defend" } as const
 
 async function split(speaker: Speaker, ...ips: readonly string[]): Promise<void> {
   const to = speaker.layer2.at(-1)?.findLast((message) => message.kind === "subscribe-events")
-    ?.to as ActorRef<Layer2Event>
+    ?.to as ActorRef<Layer2OwnershipEvent>
   for (const address of ips)
     speaker.system.send(to, {
       kind: "layer2-event",

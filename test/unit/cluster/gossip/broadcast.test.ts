@@ -1,5 +1,5 @@
 import test from "ava"
-import { type GossipBroadcast, takeBroadcastBatch } from "../../../../cluster/swim/broadcasts.ts"
+import { type GossipBroadcast, takeGossipBroadcastBatch } from "../../../../cluster/swim/broadcasts.ts"
 import { encodeGossipUdpMessage } from "../../../../protocols/memberlist/message.ts"
 import { memberlistLimits } from "../../../../protocols/memberlist/numbers.ts"
 import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
@@ -17,20 +17,20 @@ const orders = (messages: readonly Uint8Array[]) => messages.map((bytes) => byte
 
 test("broadcasts are ordered by fewest transmissions, then by length, then newest first", (t) => {
   const queue = [waiting("a", 10, 1, 1), waiting("b", 10, 0, 2), waiting("c", 20, 0, 3), waiting("d", 10, 0, 4)]
-  t.deepEqual(orders(takeBroadcastBatch(queue, 1000, 4).messages), [3, 4, 2, 1])
+  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 1000, 4).messages), [3, 4, 2, 1])
 })
 
 test("a broadcast that does not fit is skipped, and each has two bytes of overhead", (t) => {
   const queue = [waiting("a", 100, 0, 1), waiting("b", 30, 0, 2), waiting("c", 20, 0, 3)]
-  t.deepEqual(orders(takeBroadcastBatch(queue, 54, 4).messages), [2, 3])
-  t.deepEqual(orders(takeBroadcastBatch(queue, 53, 4).messages), [2])
-  t.deepEqual(orders(takeBroadcastBatch(queue, 21, 4).messages), [])
+  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 54, 4).messages), [2, 3])
+  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 53, 4).messages), [2])
+  t.deepEqual(orders(takeGossipBroadcastBatch(queue, 21, 4).messages), [])
 })
 
 test("a broadcast is dropped at the retransmit limit", (t) => {
   let queue: readonly GossipBroadcast[] = [waiting("a", 10, 0, 1)]
   for (let i = 1; i <= 4; i++) {
-    const taken = takeBroadcastBatch(queue, 100, 4)
+    const taken = takeGossipBroadcastBatch(queue, 100, 4)
     t.is(taken.messages.length, 1)
     t.is(taken.finished.length, i === 4 ? 1 : 0)
     queue = taken.queue

@@ -6,7 +6,7 @@ import { type GossipConfig, parseGossipEndpoint, resolveGossipConfig } from "../
 import type { GossipCounters, GossipMemberList } from "../../../../cluster/messages.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { startActorSystem, type ActorSystem } from "../../../../supervision/system.ts"
 import { until } from "../../../support/gossip/processes.ts"
 
@@ -39,7 +39,7 @@ function ring(t: ExecutionContext) {
     (message: string, fields: Readonly<Record<string, unknown>> = {}) =>
       void lines.push({ level, message, fields })
   const log = { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") }
-  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
   t.teardown(() => system.stop())
   let count = 0
 

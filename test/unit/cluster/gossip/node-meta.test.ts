@@ -2,7 +2,7 @@
 import test from "ava"
 import fc from "fast-check"
 import {
-  hashAddress,
+  hashIpAddress,
   decodeNodeMeta,
   encodeNodeMeta,
   hashInterfaceName,
@@ -45,7 +45,7 @@ const examples: readonly (readonly [string, NodeMeta])[] = [
       subnets: { list: [subnet("192.0.2.0/24", hashInterfaceName("bond0.12"))], complete: true },
       claims: [
         { address: 0, epoch: 1 },
-        { address: hashAddress("192.0.2.10"), epoch: 2 },
+        { address: hashIpAddress("192.0.2.10"), epoch: 2 },
         { address: 0xffffff, epoch: 65_535 },
       ],
     },

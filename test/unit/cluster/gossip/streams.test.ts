@@ -1,9 +1,9 @@
 import test from "ava"
 import { randomBytes } from "node:crypto"
 import { inboundGossipStreamLimits } from "../../../../cluster/stream-eviction.ts"
-import { KnownMemberAddresses } from "../../../../cluster/known-ring.ts"
+import { KnownGossipMemberAddresses } from "../../../../cluster/known-ring.ts"
 import type { SwimState } from "../../../../cluster/swim/state.ts"
-import { PeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
+import { GossipPeerEncryptionKeys } from "../../../../cluster/peer-keys.ts"
 import { GossipStreams } from "../../../../cluster/streams.ts"
 import type { GossipTcpMessage } from "../../../../protocols/memberlist/message.ts"
 import { encodeStream } from "../../../support/memberlist/stream.ts"
@@ -18,14 +18,14 @@ const member = "10.0.0.2"
 function server({ nodes, encrypted }: { nodes: number; encrypted: boolean }) {
   const requests: { exchange: string; message: GossipTcpMessage }[] = []
   const errors: Record<string, number> = {}
-  const ring = new KnownMemberAddresses()
+  const ring = new KnownGossipMemberAddresses()
   ring.update(machineWith(nodes), true)
   const streams = new GossipStreams({
     network: { openUdp: never, listenTcp: never, connectTcp: never },
     security: { keys: encrypted ? [key] : [], label },
     shouldCompress: false,
     sourceAddress: undefined,
-    peerKeys: new PeerEncryptionKeys([]),
+    peerKeys: new GossipPeerEncryptionKeys([]),
     createEncryption: () => undefined,
     inboundTimeoutMs: 10_000,
     ring,

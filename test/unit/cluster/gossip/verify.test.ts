@@ -1,7 +1,12 @@
 // Tests node meta and member verification with the real actor on simulated machines.
 import test from "ava"
 import { gossipActor } from "../../../../cluster/gossip.ts"
-import type { GossipCommand, GossipMember, GossipMemberList, MemberCheckResult } from "../../../../cluster/messages.ts"
+import type {
+  GossipCommand,
+  GossipMember,
+  GossipMemberList,
+  GossipMemberPingResult,
+} from "../../../../cluster/messages.ts"
 import { decodeNodeMeta, encodeNodeMeta } from "../../../../cluster/node-meta.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import type { Actor, Log } from "../../../../supervision/actor.ts"
@@ -25,7 +30,7 @@ test("node meta round-trips, and foreign data in Meta is tolerated", (t) => {
 
 interface Machine {
   members: readonly GossipMember[]
-  readonly verified: MemberCheckResult[]
+  readonly verified: GossipMemberPingResult[]
   send(command: GossipCommand): void
   verify(name: string, timeoutMs: number, at?: Ip): void
 }
@@ -37,7 +42,7 @@ function ring(seed: number, names: readonly string[]) {
   for (const [i, name] of names.entries()) {
     const address = addresses[i] ?? ""
     const system = startActorSystem({ name, environment: sim.environment(name, { addresses: [address] }), log: quiet })
-    const verified: MemberCheckResult[] = []
+    const verified: GossipMemberPingResult[] = []
     const machine: Machine = {
       members: [],
       verified,
@@ -47,7 +52,7 @@ function ring(seed: number, names: readonly string[]) {
           kind: "verify",
           name: other,
           timeoutMs,
-          replyTo: createActorRef<MemberCheckResult>("/owner"),
+          replyTo: createActorRef<GossipMemberPingResult>("/owner"),
           ...(at && { at: { address: at, port: 7946 } }),
         }),
     }
@@ -55,7 +60,7 @@ function ring(seed: number, names: readonly string[]) {
     const owner: Actor<
       null,
       null,
-      GossipMemberList | MemberCheckResult | { kind: "started"; gossip: ActorRef<GossipCommand> }
+      GossipMemberList | GossipMemberPingResult | { kind: "started"; gossip: ActorRef<GossipCommand> }
     > = {
       kind: "owner",
       start(_, context) {

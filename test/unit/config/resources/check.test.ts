@@ -2,16 +2,16 @@ import test from "ava"
 import fc from "fast-check"
 import { validateSchemaTypes, validateSchema } from "../../../../config/resources/check.ts"
 import {
-  enumField,
-  booleanField,
-  integerField,
-  labelsField,
-  arrayField,
-  objectField,
+  enumSchema,
+  booleanSchema,
+  integerSchema,
+  stringMapSchema,
+  arraySchema,
+  objectSchema,
   type TypedSchema,
-  stringField,
+  stringSchema,
 } from "../../../../config/resources/schema.ts"
-import { specSchemas } from "../../../../config/resources/specs.ts"
+import { specSchemasByKind } from "../../../../config/resources/specs.ts"
 
 const against = (schema: TypedSchema, value: unknown): readonly string[] => {
   const read = validateSchema(schema, value, "spec")
@@ -19,7 +19,7 @@ const against = (schema: TypedSchema, value: unknown): readonly string[] => {
 }
 
 test("a valid pool is returned unchanged, and an invalid one gives each field and rule", (t) => {
-  const { IPAddressPool: pool } = specSchemas
+  const { IPAddressPool: pool } = specSchemasByKind
   const good = { addresses: ["192.168.1.0/24"], serviceAllocation: { priority: -1 } }
   t.deepEqual(validateSchema(pool, good, "spec"), { ok: true, value: good })
   t.deepEqual(against(pool, { addresses: ["192.168.1.0/24", 4], autoAssign: "yes" }), [
@@ -32,7 +32,7 @@ test("a valid pool is returned unchanged, and an invalid one gives each field an
 })
 
 test("null is absent", (t) => {
-  const { BGPPeer: peer } = specSchemas
+  const { BGPPeer: peer } = specSchemasByKind
   const selector = { matchLabels: { a: null, b: "c" }, matchExpressions: null }
   t.deepEqual(validateSchema(peer, { myASN: 64512, peerPort: null, nodeSelectors: [selector] }, "spec"), {
     ok: true,
@@ -42,15 +42,15 @@ test("null is absent", (t) => {
 })
 
 test("a BigInt becomes a number", (t) => {
-  t.deepEqual(validateSchema(integerField(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
+  t.deepEqual(validateSchema(integerSchema(), 10n ** 17n, "spec"), { ok: true, value: 10 ** 17 })
 })
 
 for (const [schema, value, rule] of [
-  [stringField(), 1, "must be a string"],
-  [booleanField(), "true", "must be true or false"],
-  [integerField(), 1.5, "must be a whole number"],
-  [arrayField(stringField()), "a", "must be a list"],
-  [labelsField(), [], "must be an object"],
+  [stringSchema(), 1, "must be a string"],
+  [booleanSchema(), "true", "must be true or false"],
+  [integerSchema(), 1.5, "must be a whole number"],
+  [arraySchema(stringSchema()), "a", "must be a list"],
+  [stringMapSchema(), [], "must be an object"],
 ] as const satisfies readonly (readonly [TypedSchema, unknown, string])[])
   test(`a wrong type: ${rule}`, (t) => {
     t.deepEqual(against(schema, value), [`spec ${rule}`])
@@ -58,16 +58,16 @@ for (const [schema, value, rule] of [
   })
 
 for (const [schema, good, bad, rule] of [
-  [integerField({ minimum: 1 }), 1, 0, "must be at least 1"],
-  [integerField({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
-  [integerField({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
-  [stringField({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
-  [stringField({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
-  [stringField({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
-  [stringField({ format: "date-time" }), "2026-01-02T03:04:05.000000Z", "soon", "must be a time (RFC 3339)"],
-  [enumField({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
-  [arrayField(stringField(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
-  [arrayField(stringField(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
+  [integerSchema({ minimum: 1 }), 1, 0, "must be at least 1"],
+  [integerSchema({ maximum: 4_294_967_295 }), 4_294_967_295, 4_294_967_296, "must be at most 4294967295"],
+  [integerSchema({ format: "int32" }), 2 ** 31 - 1, 2 ** 31, "must be at most 2147483647"],
+  [stringSchema({ minLength: 2 }), "ab", "a", "must have at least 2 characters"],
+  [stringSchema({ maxLength: 1 }), "😀", "ab", "must have at most 1 characters"],
+  [stringSchema({ pattern: "^a+$" }), "aa", "ab", "must match ^a+$"],
+  [stringSchema({ format: "date-time" }), "2026-01-02T03:04:05.000000Z", "soon", "must be a time (RFC 3339)"],
+  [enumSchema({ enum: ["internal", "external"] }), "internal", "any", "must be internal or external"],
+  [arraySchema(stringSchema(), { minItems: 1 }), ["a"], [], "must have at least 1 items"],
+  [arraySchema(stringSchema(), { maxItems: 1 }), ["a"], ["a", "b"], "must have at most 1 items"],
 ] as const satisfies readonly (readonly [TypedSchema, unknown, unknown, string])[])
   test(`an exceeded limit: ${rule}`, (t) => {
     t.deepEqual(against(schema, good), [])
@@ -76,14 +76,20 @@ for (const [schema, good, bad, rule] of [
   })
 
 test("validation never throws, and is idempotent", (t) => {
-  const field = objectField("", { a: stringField(), b: arrayField(labelsField()), ["__proto__"]: integerField() }, [
-    "a",
-  ])
+  const field = objectSchema(
+    "",
+    { a: stringSchema(), b: arraySchema(stringMapSchema()), ["__proto__"]: integerSchema() },
+    ["a"],
+  )
   fc.assert(
-    fc.property(fc.anything(), fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemas)), (value, schema) => {
-      const read = validateSchema(schema, value, "spec")
-      if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
-    }),
+    fc.property(
+      fc.anything(),
+      fc.constantFrom<TypedSchema>(field, ...Object.values(specSchemasByKind)),
+      (value, schema) => {
+        const read = validateSchema(schema, value, "spec")
+        if (read.ok) t.deepEqual(validateSchema(schema, read.value, "spec"), read)
+      },
+    ),
   )
   t.pass()
 })

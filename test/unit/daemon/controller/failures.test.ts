@@ -6,16 +6,16 @@ import type { AllocatorMessage, AllocatorMetrics } from "../../../../actors/allo
 import { controllerActor } from "../../../../actors/controller.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { loadApiServerClient } from "../../../../kubernetes/client/load.ts"
-import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { startEmbeddedApiServer } from "../../../../api-server/index.ts"
 import { customResourceDefinitions } from "../../../../kubernetes/resources/definitions.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import { recordingLog, until } from "../../../support/supervision/harness.ts"
 import { addresses, duplicates, namespace, pool, service } from "../../../support/controller/processes.ts"
 
 /** Runs the controller's tree with the real client and the embedded API server, all in this process. */
-async function start(t: ExecutionContext, time: ClientClock = systemClock) {
+async function start(t: ExecutionContext, time: ApiClientClock = systemClock) {
   const server = await startEmbeddedApiServer({ listen: [{}], definitions: customResourceDefinitions })
   server.objects.put({ apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } })
   server.objects.put(pool("p", "10.0.0.0/24"))
@@ -34,7 +34,7 @@ async function start(t: ExecutionContext, time: ClientClock = systemClock) {
   if (!cluster.ok) throw new Error(cluster.error)
   const log = recordingLog()
   const api = createClusterApi(cluster.value, { namespace, log, time })
-  const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
+  const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
   system.spawn({ id: "controller", actor: controllerActor, config: { api, namespace } })
   // Every address that each Service has had, by uid. An unchanged address appears once.
   const had = new Map<string, string[]>()
@@ -135,7 +135,7 @@ test("Retry-After is respected", async (t) => {
 
 test("a write without a response is retried and applied once", async (t) => {
   const requestTimeoutMs = 30_000
-  const time: ClientClock = {
+  const time: ApiClientClock = {
     ...systemClock,
     after: (ms, run) => systemClock.after(ms === requestTimeoutMs ? 500 : ms, run),
   }

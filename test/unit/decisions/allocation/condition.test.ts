@@ -3,8 +3,8 @@ import fc from "fast-check"
 import { AllocationTable } from "../../../../decisions/allocation/allocation-table.ts"
 import {
   addressAssignedConditionType,
-  needsConditionWrite,
-  findPoolAssignmentRule,
+  needsAddressConditionUpdate,
+  findPoolSelectionReason,
 } from "../../../../decisions/allocation/condition.ts"
 import { decideAllocation } from "../../../../decisions/allocation/decide.ts"
 import type { AssignmentMethod } from "../../../../decisions/allocation/reasons.ts"
@@ -162,7 +162,7 @@ test("the condition names the rule that chose the pool", (t) => {
       const assigned = reasons.find((reason) => reason.kind === "assigned")
       if (assigned === undefined) return decision.condition?.status === "False"
       const pool = pools.get(assigned.pool)
-      return pool !== undefined && findPoolAssignmentRule(web, pool) === rules[assigned.method]
+      return pool !== undefined && findPoolSelectionReason(web, pool) === rules[assigned.method]
     }),
   )
   t.pass()
@@ -171,12 +171,12 @@ test("the condition names the rule that chose the pool", (t) => {
 test("a missing condition causes a write only if the Service lacks an address", (t) => {
   const condition = { status: "True", reason: "AutomaticPool", message: "m" } as const
   const bare = service("ns/web")
-  t.false(needsConditionWrite(bare, condition, false))
-  t.true(needsConditionWrite(bare, condition, true))
-  t.true(needsConditionWrite(bare, { ...condition, status: "False" }, false))
-  t.false(needsConditionWrite(bare, undefined, false))
+  t.false(needsAddressConditionUpdate(bare, condition, false))
+  t.true(needsAddressConditionUpdate(bare, condition, true))
+  t.true(needsAddressConditionUpdate(bare, { ...condition, status: "False" }, false))
+  t.false(needsAddressConditionUpdate(bare, undefined, false))
   const reported = service("ns/web", { conditions: { [addressAssignedConditionType]: condition } })
-  t.false(needsConditionWrite(reported, condition, true))
-  t.true(needsConditionWrite(reported, undefined, false))
-  t.true(needsConditionWrite(reported, { ...condition, message: "other" }, false))
+  t.false(needsAddressConditionUpdate(reported, condition, true))
+  t.true(needsAddressConditionUpdate(reported, undefined, false))
+  t.true(needsAddressConditionUpdate(reported, { ...condition, message: "other" }, false))
 })

@@ -1,5 +1,9 @@
 import test from "ava"
-import { type BgpReason, decideBgpAnnouncement, describeBgpReason } from "../../../../decisions/announcement/bgp.ts"
+import {
+  type BgpAnnouncementReason,
+  decideBgpAnnouncement,
+  describeBgpAnnouncementReason,
+} from "../../../../decisions/announcement/bgp.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
 import { groupRoutesForPeer } from "../../../../actors/session/route-groups.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
@@ -43,7 +47,7 @@ const exclude = { labels: { "node.kubernetes.io/exclude-from-external-load-balan
 const v4 = ["192.0.2.0/24"]
 const v6 = ["2001:db8::/64"]
 
-const table: readonly (readonly [string, Case, object, BgpReason["rule"]])[] = [
+const table: readonly (readonly [string, Case, object, BgpAnnouncementReason["rule"]])[] = [
   ["every node announces, an endpoint being anywhere", {}, host, "advertised"],
   ["no advertisement", { advertisements: [] }, withheld("notOwner"), "no-advertisement-covers-node"],
   [
@@ -200,13 +204,16 @@ for (const [name, input, decision, rule] of table) {
     const verdict = decide(input)
     t.deepEqual(verdict.decision as object, decision)
     t.is(verdict.reasons[0]?.rule, rule)
-    for (const reason of verdict.reasons) t.regex(describeBgpReason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeBgpAnnouncementReason(reason), /^\S.*\S$/)
   })
 }
 
 test("a conflict names both advertisements and both values", (t) => {
   const [reason] = decide({ advertisements: [bgp({ name: "a", localPref: 100 }), bgp({ name: "b" })] }).reasons
-  t.is(reason && describeBgpReason(reason), "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)")
+  t.is(
+    reason && describeBgpAnnouncementReason(reason),
+    "advertisements 'a' and 'b' have conflicting LOCAL_PREF (100 vs 0)",
+  )
 })
 
 const route = (prefix: string, over: Partial<BGPAdvertisement> = {}) => {
@@ -269,7 +276,7 @@ for (const [attribute, a, b, text] of [
   test(`two values of ${attribute} for one prefix block the route, and both are reported`, (t) => {
     const { decision, reasons } = decide({ advertisements: both })
     t.deepEqual(decision as unknown, withheld("conflictingAdvertisements"))
-    t.deepEqual(reasons.map(describeBgpReason), [text])
+    t.deepEqual(reasons.map(describeBgpAnnouncementReason), [text])
   })
   test(`two values of ${attribute} for different peers or prefixes do not conflict`, (t) => {
     const [first, second] = both

@@ -1,8 +1,11 @@
 import test from "ava"
 import fc from "fast-check"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
-import { decideLayer2Announcement, type Layer2Decision } from "../../../../decisions/announcement/layer2.ts"
+import {
+  describeLayer2AnnouncementReason,
+  type Layer2AnnouncementReason,
+} from "../../../../decisions/announcement/layer2-reasons.ts"
+import { decideLayer2Announcement, type Layer2AnnouncementDecision } from "../../../../decisions/announcement/layer2.ts"
 import type { EndpointFacts, ServiceFacts } from "../../../../config/facts.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { endpoints, ip, l2, node, service, view } from "../../../support/announcer/facts.ts"
@@ -36,7 +39,7 @@ const nodesWith = (name: string, over: Parameters<typeof node>[1]) =>
 const taint = (key: string, value = "", effect = "NoSchedule") => ({ taints: [{ key, value, effect }] })
 const exclude = "node.kubernetes.io/exclude-from-external-load-balancers"
 
-const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] = [
+const table: readonly (readonly [string, Case, object, Layer2AnnouncementReason["rule"]])[] = [
   ["the leader announces, an endpoint being anywhere", {}, everywhere, "election"],
   ["another leads", { around: { nodeName: "bravo" } }, withheld("notOwner"), "election"],
   ["no endpoints", { endpoints: endpoints() }, withheld("notOwner"), "no-endpoints"],
@@ -337,12 +340,12 @@ const table: readonly (readonly [string, Case, object, Layer2Reason["rule"]])[] 
 for (const [name, input, decision, rule] of table) {
   test(name, (t) => {
     const verdict = decide(input)
-    t.deepEqual(verdict.decision, decision as Layer2Decision)
+    t.deepEqual(verdict.decision, decision as Layer2AnnouncementDecision)
     t.true(
       verdict.reasons.some((reason) => reason.rule === rule),
       JSON.stringify(verdict.reasons),
     )
-    for (const reason of verdict.reasons) t.regex(describeLayer2Reason(reason), /^\S.*\S$/)
+    for (const reason of verdict.reasons) t.regex(describeLayer2AnnouncementReason(reason), /^\S.*\S$/)
   })
 }
 

@@ -2,12 +2,15 @@
 import test from "ava"
 import { decideLayer2Announcement } from "../../../../decisions/announcement/layer2.ts"
 import { computeFailoverRank } from "../../../../decisions/announcement/failover-rank.ts"
-import { describeLayer2Reason, type Layer2Reason } from "../../../../decisions/announcement/layer2-reasons.ts"
+import {
+  describeLayer2AnnouncementReason,
+  type Layer2AnnouncementReason,
+} from "../../../../decisions/announcement/layer2-reasons.ts"
 import { decideServiceAnnouncement } from "../../../../decisions/announcement/service.ts"
 import { type ElectionPolicyInputs, buildElectionPolicyInputs } from "../../../../decisions/announcement/policies.ts"
 import { emptySpreadPolicyAssignment, type SpreadPolicyAssignment } from "../../../../decisions/announcement/spread.ts"
 import type { ClusterView } from "../../../../decisions/announcement/cluster-view.ts"
-import { hashAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
+import { hashIpAddress, hashInterfaceName, type NodeMeta } from "../../../../cluster/node-meta.ts"
 import type { ElectionPolicy } from "../../../../config/election-policy.ts"
 import type { L2Advertisement } from "../../../../config/snapshot.ts"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
@@ -35,7 +38,7 @@ const subnets = (...of: readonly (readonly [string, string])[]): AdvertisedMeta 
   subnets: { complete: true, list: of.map(([name, prefix]) => ({ interface: hashInterfaceName(name), prefix })) },
 })
 const claims = (epoch: number, address = web): AdvertisedMeta => ({
-  claims: [{ address: hashAddress(address), epoch }],
+  claims: [{ address: hashIpAddress(address), epoch }],
 })
 const spread = (...order: readonly string[]): SpreadPolicyAssignment => ({
   orders: new Map([[web, order]]),
@@ -56,7 +59,7 @@ function leader({ advertisements = [l2()], facts, around = {}, ips = [web] }: Ca
   const election = reasons.find((reason) => reason.rule === "election")
   return {
     order: election?.candidates.map(({ node }) => node) ?? [],
-    texts: reasons.map(describeLayer2Reason),
+    texts: reasons.map(describeLayer2AnnouncementReason),
     reasons,
   }
 }
@@ -226,7 +229,7 @@ for (const [name, input, order, text] of table) {
 
 test("the reasons of a decision record the effect of each policy", (t) => {
   const { reasons } = leader({ advertisements: [withPolicies("sticky")], facts: on({ bravo: claims(4) }) })
-  const rules = reasons.map(({ rule }): Layer2Reason["rule"] => rule)
+  const rules = reasons.map(({ rule }): Layer2AnnouncementReason["rule"] => rule)
   t.deepEqual(rules, ["kept", "election"])
 })
 

@@ -3,7 +3,7 @@ import test from "ava"
 import type { KubernetesNodeEvent, KubernetesServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
 import { createEventAggregator } from "../../../../kubernetes/client/event-aggregator.ts"
-import type { ClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { connectTo, fakeApi, accelerated, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const event = (i: number, more: Partial<KubernetesServiceEvent> = {}): KubernetesServiceEvent => ({
@@ -21,7 +21,7 @@ const event = (i: number, more: Partial<KubernetesServiceEvent> = {}): Kubernete
 function setUp() {
   let nowMs = 0
   let timers: { readonly atMs: number; readonly run: () => void }[] = []
-  const time: ClientClock = {
+  const time: ApiClientClock = {
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     after(delayMs, run) {

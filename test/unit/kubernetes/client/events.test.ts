@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from "ava"
 import type { KubernetesServiceEvent } from "../../../../config/cluster-api.ts"
 import { createEventRecorder } from "../../../../kubernetes/client/events.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import type { ClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import {
   connectTo,
   fakeApi,
@@ -27,7 +27,7 @@ async function start(t: ExecutionContext) {
   const fake = await fakeApi()
   let offsetMs = 0
   const quick = accelerated(100)
-  const time: ClientClock = {
+  const time: ApiClientClock = {
     ...quick,
     wallMs: () => Date.UTC(2026, 0, 2, 3, 4, 5, 678) + offsetMs,
     monotonicMs: () => offsetMs,

@@ -1,7 +1,7 @@
 import type { ApiRequest, ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { type ApiFailure, toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { type JsonObject, getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
-import type { ClientClock } from "../../../../kubernetes/client/time.ts"
+import type { ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { err, ok, type Result } from "../../../../common/result.ts"
 
 /**
@@ -75,7 +75,7 @@ export class LeaseSimulation {
   }
 }
 
-export class Machine implements ClientClock {
+export class Machine implements ApiClientClock {
   paused = false
   /** All requests of this machine are dropped until this simulation time. */
   cutOffUntilMs = 0

@@ -4,7 +4,7 @@ import { err } from "../../../../common/result.ts"
 import { toUnreachableFailure } from "../../../../kubernetes/client/failure.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
 import { type Election, startLeaderElection, type LeaderElectionOptions } from "../../../../kubernetes/client/lease.ts"
-import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { embeddedCluster, ours } from "../../../support/kubernetes/client/embedded-cluster.ts"
 import { memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 import { LeaseSimulation, type Machine } from "./lease-simulation.ts"
@@ -223,7 +223,7 @@ test("an overwritten or deleted Lease ends leadership with a reason", async (t) 
 test("a stopped election leaves no timer that keeps the process alive", async (t) => {
   const simulation = new LeaseSimulation(5)
   const pending = new Set<object>()
-  const time: ClientClock = {
+  const time: ApiClientClock = {
     ...systemClock,
     after(delayMs, run) {
       const timer = {}

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from "ava"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { connectTo, fakeApi, memoryLog, until } from "../../../support/kubernetes/client/fake-api.ts"
 
 const pod = (name: string, app: string, ...conditions: readonly object[]) => ({
@@ -13,7 +13,7 @@ const service = (name: string, type: string, app: string) => ({
 })
 
 /** A node with four Pods. `web-1` is behind a Service of type LoadBalancer. */
-async function nodeWithPods(t: ExecutionContext, time: ClientClock) {
+async function nodeWithPods(t: ExecutionContext, time: ApiClientClock) {
   const fake = await fakeApi()
   const isReady = { type: "Ready", status: "True" }
   for (const [name, app] of [
@@ -60,7 +60,7 @@ test("a dead node's Pods behind a LoadBalancer Service are fenced first, and all
 
 test("other Pods are fenced later, even after another controller's write, and not at all if the node recovers", async (t) => {
   const pauses: (() => void)[] = []
-  const after: ClientClock["after"] = (delayMs, run) => {
+  const after: ApiClientClock["after"] = (delayMs, run) => {
     if (delayMs !== 250) return systemClock.after(delayMs, run)
     pauses.push(run)
     return () => undefined

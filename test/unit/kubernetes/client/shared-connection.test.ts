@@ -6,7 +6,7 @@ import net, { type AddressInfo, type Socket } from "node:net"
 import { omitUndefined } from "../../../../common/omit-undefined.ts"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
-import { systemClock, type ClientClock } from "../../../../kubernetes/client/time.ts"
+import { systemClock, type ApiClientClock } from "../../../../kubernetes/client/time.ts"
 import { clock } from "../../../support/kubernetes/client/clock.ts"
 import {
   certificate,
@@ -18,7 +18,7 @@ import {
 } from "../../../support/kubernetes/client/fake-api.ts"
 
 /** Never starts a second attempt to connect, so that a busy machine does not change the number of connections. */
-const withoutHedging: ClientClock = {
+const withoutHedging: ApiClientClock = {
   ...systemClock,
   after: (ms, run) => (ms >= 1_000 && ms !== 9_000 ? () => {} : systemClock.after(ms, run)),
 }

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import type { ServiceStatusWrite } from "../../../../config/cluster-api.ts"
+import type { ServiceStatusUpdateRequest } from "../../../../config/cluster-api.ts"
 import type { ServiceFacts } from "../../../../config/facts.ts"
 import { createClusterApi } from "../../../../kubernetes/client/cluster-api.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"
@@ -41,7 +41,7 @@ async function start(t: ExecutionContext, { watching = true } = {}) {
       api.watch({ services: true }, { service: (_, facts) => (seen = facts), synced: resolve }),
     )
   }
-  const wanted = (more: Partial<ServiceStatusWrite> = {}): ServiceStatusWrite => ({
+  const wanted = (more: Partial<ServiceStatusUpdateRequest> = {}): ServiceStatusUpdateRequest => ({
     key: "shop/web",
     uid: "uid-web",
     resourceVersion: seen?.resourceVersion ?? "101",
@@ -144,7 +144,7 @@ test("the same address in another spelling is the same entry", (t) => {
 
 test("conditions are added and removed beside foreign ones, and lastTransitionTime follows the status", (t) => {
   const theirs = { type: "theirs", status: "True", reason: "Theirs", message: "", lastTransitionTime: "then" }
-  const write = (conditions: ServiceStatusWrite["conditions"]): ServiceStatusWrite =>
+  const write = (conditions: ServiceStatusUpdateRequest["conditions"]): ServiceStatusUpdateRequest =>
     omitUndefined({
       key: "shop/web",
       uid: "",

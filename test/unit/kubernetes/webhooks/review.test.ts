@@ -1,9 +1,9 @@
 import test from "ava"
 import type { ConfigurationFacts, ResourceFacts } from "../../../../config/facts.ts"
 import {
-  prepareAdmissionReview,
+  precheckAdmissionRequest,
   type WebhookValidationRequest,
-  reviewAdmission,
+  validateAdmissionRequest,
 } from "../../../../kubernetes/webhooks/review.ts"
 import type { ConfigurationKind } from "../../../../config/validation-error.ts"
 import type { AdmissionOperation } from "../../../../kubernetes/webhooks/rules.ts"
@@ -45,10 +45,10 @@ for (const kind of kinds) {
   for (const operation of operations) {
     test(`${operation} ${kind} reads the right kinds and handles another namespace`, (t) => {
       const wanted = needed[kind][operation]
-      const here = prepareAdmissionReview(request(kind, operation, plain()), installNamespace)
+      const here = precheckAdmissionRequest(request(kind, operation, plain()), installNamespace)
       if (wanted.length > 0) t.deepEqual(here, { needed: [...wanted] } as typeof here)
       else t.deepEqual(here, { review: { decision: "allowed", warnings: [] } })
-      const elsewhere = prepareAdmissionReview(request(kind, operation, plain(), "default"), installNamespace)
+      const elsewhere = precheckAdmissionRequest(request(kind, operation, plain(), "default"), installNamespace)
       if (operation === "CREATE") {
         const text = "resource must be created in metallb-system namespace"
         t.deepEqual(elsewhere, { review: { decision: "denied", text } })
@@ -179,14 +179,17 @@ for (const [what, kind, object, existing, text] of rows) {
   for (const operation of ["CREATE", "UPDATE"] as const) {
     test(`${operation} ${kind}, ${what}: ${text === undefined ? "allowed" : "denied"}`, (t) => {
       const expected = text === undefined ? { decision: "allowed", warnings: [] } : { decision: "denied", text }
-      t.deepEqual(reviewAdmission(request(kind, operation, object), existing, installNamespace) as unknown, expected)
+      t.deepEqual(
+        validateAdmissionRequest(request(kind, operation, object), existing, installNamespace) as unknown,
+        expected,
+      )
     })
   }
 }
 
 test("up to ten errors are reported, with MetalLB's first", (t) => {
   const wrong = poolNamed("p", { addresses: Array.from({ length: 12 }, (_, i) => `bad${i}`) })
-  const denied = reviewAdmission(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
+  const denied = validateAdmissionRequest(request("IPAddressPool", "CREATE", wrong), { pools: [] }, installNamespace)
   if (denied.decision !== "denied") return t.fail("allowed")
   const lines = denied.text.split("\n")
   t.is(lines.length, 11)
@@ -197,11 +200,11 @@ test("up to ten errors are reported, with MetalLB's first", (t) => {
 test("disableMP gives a warning only on creation, and never bypasses validation", (t) => {
   const marked = peerNamed("p", { ...peer, disableMP: true })
   const answer = (operation: AdmissionOperation, object: ResourceFacts<unknown>) =>
-    reviewAdmission(request("BGPPeer", operation, object), {}, installNamespace)
+    validateAdmissionRequest(request("BGPPeer", operation, object), {}, installNamespace)
   t.deepEqual(answer("CREATE", marked), { decision: "allowed", warnings: [deprecated] })
   t.deepEqual(answer("UPDATE", marked), { decision: "allowed", warnings: [] })
   t.is(answer("CREATE", peerNamed("p", { ...peer, myASN: 0, disableMP: true })).decision, "denied")
-  t.like(prepareAdmissionReview(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
+  t.like(precheckAdmissionRequest(request("BGPPeer", "CREATE", marked, "default"), installNamespace), {
     review: { decision: "denied" },
   })
 })
@@ -209,7 +212,7 @@ test("disableMP gives a warning only on creation, and never bypasses validation"
 test("only an unused BFD profile can be deleted", (t) => {
   const existing = { peers: [peerNamed("p", peer), peerNamed("q", { ...peer, bfdProfile: "fast" })] }
   const gone = (name: string) =>
-    reviewAdmission(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
+    validateAdmissionRequest(request("BFDProfile", "DELETE", plain(name)), existing, installNamespace)
   t.deepEqual(gone("fast"), { decision: "denied", text: "failed to delete BFDProfile fast, used by BGPPeer q" })
   t.deepEqual(gone("slow"), { decision: "allowed", warnings: [] })
 })
@@ -219,13 +222,19 @@ test("two BGPPeers with one address get a warning, and are denied in the FRR mod
   const existing = { peers: [peerNamed("a", spec)], nodes: [node("n1")] }
   const create = (more: object) => request("BGPPeer", "CREATE", peerNamed("b", { ...spec, ...more }))
   t.regex(
-    JSON.stringify(reviewAdmission(create({}), existing, installNamespace)),
+    JSON.stringify(validateAdmissionRequest(create({}), existing, installNamespace)),
     /"allowed".*BGPPeers a and b both connect to 192.0.2.1/,
   )
   for (const more of [{ vrf: "red" }, { nodeSelectors: [{ matchLabels: { rack: "2" } }] }])
-    t.deepEqual(reviewAdmission(create(more), existing, installNamespace), { decision: "allowed", warnings: [] })
+    t.deepEqual(validateAdmissionRequest(create(more), existing, installNamespace), {
+      decision: "allowed",
+      warnings: [],
+    })
   const peerAddress = "192.0.2.2"
   for (const mode of ["frr", "frr-k8s"] as const)
     for (const more of [{}, { peerAddress, myASN: 3 }, { peerAddress, routerID: "1.1.1.1" }])
-      t.regex(JSON.stringify(reviewAdmission(create(more), existing, installNamespace, mode)), /"denied".*FRR mode/)
+      t.regex(
+        JSON.stringify(validateAdmissionRequest(create(more), existing, installNamespace, mode)),
+        /"denied".*FRR mode/,
+      )
 })

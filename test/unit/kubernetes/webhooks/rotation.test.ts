@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto"
 import test, { type ExecutionContext } from "ava"
 import type { CertificateWithKey } from "../../../../kubernetes/certificates/certificates.ts"
-import { issueCertificates } from "../../../../kubernetes/certificates/issue.ts"
-import { rotateCertificates } from "../../../../kubernetes/certificates/rotation.ts"
+import { issueWebhookCertificates } from "../../../../kubernetes/certificates/issue.ts"
+import { startCertificateRotation } from "../../../../kubernetes/certificates/rotation.ts"
 import { getObjectAt, asString } from "../../../../kubernetes/client/json.ts"
 import {
   connectTo,
@@ -38,7 +38,15 @@ async function start(t: ExecutionContext, { configured = true } = {}) {
     const { cluster } = await client()
     const served: CertificateWithKey[] = []
     const serve = (pair: CertificateWithKey) => void served.push(pair)
-    const rotation = rotateCertificates({ cluster, namespace: ours, secretName, dnsName, serve, log, time: clock })
+    const rotation = startCertificateRotation({
+      cluster,
+      namespace: ours,
+      secretName,
+      dnsName,
+      serve,
+      log,
+      time: clock,
+    })
     started.push(rotation)
     return { served, rotation }
   }
@@ -97,7 +105,7 @@ test("MetalLB's empty Secret is filled, and its other keys stay", async (t) => {
 
 test("valid certificates are used without a write", async (t) => {
   const { server, rotate, secret, log } = await start(t)
-  const { ca, server: own } = await issueCertificates(dnsName, Date.now())
+  const { ca, server: own } = await issueWebhookCertificates(dnsName, Date.now())
   const encoded = (text: string) => Buffer.from(text).toString("base64")
   server.objects.create({
     apiVersion: "v1",
@@ -183,7 +191,7 @@ test("rejected writes are retried and logged without keys, and only stored certi
   const secretPath = `/api/v1/namespaces/${ours}/secrets`
   fake.intercept(({ url }) => url.pathname === `${secretPath}/${secretName}`, status(404, "NotFound", "no such Secret"))
   fake.intercept(({ method }) => method === "POST", status(403, "Forbidden", "may not create Secrets"))
-  const rotation = rotateCertificates({
+  const rotation = startCertificateRotation({
     cluster,
     namespace: ours,
     secretName,

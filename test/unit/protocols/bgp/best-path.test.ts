@@ -1,6 +1,6 @@
 import test from "ava"
 import fc from "fast-check"
-import { selectBestPaths, type PathCandidate } from "../../../../protocols/bgp/best-path.ts"
+import { selectBestPaths, type BestPathCandidate } from "../../../../protocols/bgp/best-path.ts"
 import type { ReceivedRoute } from "../../../../protocols/bgp/rib-in.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { parsePrefix } from "../../../../protocols/prefix.ts"
@@ -15,7 +15,11 @@ const base: ReceivedRoute = {
   med: 0,
   localPref: 100,
 }
-const by = (peer: string, route: Partial<ReceivedRoute> = {}, more: Partial<PathCandidate> = {}): PathCandidate => ({
+const by = (
+  peer: string,
+  route: Partial<ReceivedRoute> = {},
+  more: Partial<BestPathCandidate> = {},
+): BestPathCandidate => ({
   route: { ...base, ...route },
   peer,
   isExternal: true,
@@ -51,7 +55,7 @@ for (const [rule, candidates, want] of [
     ["b", "a"],
   ],
   ["and by name", [by("z"), by("y")], ["y", "z"]],
-] as const satisfies readonly (readonly [string, readonly PathCandidate[], readonly string[]])[])
+] as const satisfies readonly (readonly [string, readonly BestPathCandidate[], readonly string[]])[])
   test(rule, (t) => {
     const names: readonly string[] = selectBestPaths(candidates).map(({ peer }) => peer)
     t.deepEqual(names, want)

@@ -1,5 +1,5 @@
 import test from "ava"
-import { resolveCollision, type CollisionResolution } from "../../../../protocols/bgp/collision.ts"
+import { resolveBgpConnectionCollision, type BgpCollisionResolution } from "../../../../protocols/bgp/collision.ts"
 import type { NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
 import { createBgpSession, type BgpSession, type BgpFsmState } from "../../../../protocols/bgp/session.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
@@ -21,7 +21,7 @@ const states: readonly BgpFsmState[] = ["idle", "connect", "active", "open-sent"
 const table: Readonly<
   Record<
     BgpFsmState,
-    readonly [sent: CollisionResolution, confirm: CollisionResolution, established: CollisionResolution]
+    readonly [sent: BgpCollisionResolution, confirm: BgpCollisionResolution, established: BgpCollisionResolution]
   >
 > = {
   idle: ["second", "second", "second"],
@@ -35,7 +35,7 @@ const table: Readonly<
 for (const state of states)
   test(`a collision while the first connection is in ${state}`, (t) => {
     const results = (["open-sent", "open-confirm", "established"] as const).map((second) =>
-      resolveCollision(session(state), session(second), false),
+      resolveBgpConnectionCollision(session(state), session(second), false),
     )
     t.deepEqual(results, [...table[state]])
   })
@@ -52,11 +52,11 @@ for (const [ours, theirs, peerASN, want] of [
 ] as const)
   test(`both in OpenConfirm: local ${ours}, remote ${theirs} in AS ${peerASN}`, (t) => {
     const both = session("open-confirm", ours, theirs, peerASN)
-    t.is(resolveCollision(both, both, false), want)
+    t.is(resolveBgpConnectionCollision(both, both, false), want)
   })
 
 test("if the peer opened both connections, the later one wins unless the first is established", (t) => {
   for (const state of ["open-sent", "open-confirm"] as const)
-    t.is(resolveCollision(session(state), session("open-sent"), true), "second")
-  t.is(resolveCollision(session("established"), session("open-sent"), true), "first")
+    t.is(resolveBgpConnectionCollision(session(state), session("open-sent"), true), "second")
+  t.is(resolveBgpConnectionCollision(session("established"), session("open-sent"), true), "first")
 })

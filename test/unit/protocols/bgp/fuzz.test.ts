@@ -2,7 +2,7 @@ import test from "ava"
 import fc from "fast-check"
 import { describeCapability } from "../../../../protocols/bgp/capability-text.ts"
 import { splitBgpMessages } from "../../../../protocols/bgp/framing.ts"
-import { acceptOpen } from "../../../../protocols/bgp/negotiation.ts"
+import { validateOpenAndNegotiate } from "../../../../protocols/bgp/negotiation.ts"
 import { describeNotification } from "../../../../protocols/bgp/notification.ts"
 import {
   decode,
@@ -12,7 +12,7 @@ import {
   type ReceivedBgpMessage,
 } from "../../../../protocols/bgp/packet.ts"
 import { type BgpFsmEvent, createBgpSession, type BgpSession, step } from "../../../../protocols/bgp/session.ts"
-import { extractRoutes } from "../../../../protocols/bgp/update.ts"
+import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import type { Ip } from "../../../../protocols/ip.ts"
 import { captured, hex, metallb, recorded, toHex } from "./goldens.ts"
 import { Mutations } from "./mutations.ts"
@@ -32,13 +32,13 @@ const ours = { myASN: 64512, peerASN: "external", holdSeconds: 90, identifier: "
 function usable(message: ReceivedBgpMessage): boolean {
   switch (message.kind) {
     case "open": {
-      const verdict = acceptOpen(message, ours)
+      const verdict = validateOpenAndNegotiate(message, ours)
       return message.capabilities.every((one) => printable(describeCapability(one))) && typeof verdict.ok === "boolean"
     }
     case "notification":
       return printable(describeNotification(message))
     case "update": {
-      const { announced, withdrawn } = extractRoutes(message)
+      const { announced, withdrawn } = extractPrefixesFromBgpUpdate(message)
       return [...announced, ...withdrawn].every(({ text }) => text.includes("/"))
     }
     case "keepalive":

@@ -1,18 +1,22 @@
 import test from "ava"
-import { acceptOpen, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
-import { type CapabilityOffer, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
+import { validateOpenAndNegotiate, type NegotiatedBgpParameters } from "../../../../protocols/bgp/negotiation.ts"
+import { type OfferedBgpCapabilities, buildOpenMessage } from "../../../../protocols/bgp/open.ts"
 import { decode, encode } from "../../../../protocols/bgp/packet.ts"
-import { describeNotification, toHardReset, createNotification } from "../../../../protocols/bgp/notification.ts"
+import {
+  describeNotification,
+  wrapInHardResetNotification,
+  createNotification,
+} from "../../../../protocols/bgp/notification.ts"
 import {
   type BgpFsmEvent,
   createBgpSession,
   type BgpSession,
-  type SessionCapabilityOffer,
+  type ConfiguredBgpCapabilities,
   step,
 } from "../../../../protocols/bgp/session.ts"
 import { ip } from "./goldens.ts"
 
-const everything: CapabilityOffer = {
+const everything: OfferedBgpCapabilities = {
   families: ["ipv4", "ipv6"],
   extendedNextHop: true,
   routeRefresh: true,
@@ -21,11 +25,11 @@ const everything: CapabilityOffer = {
 }
 
 /** Negotiates two offers through encoded OPENs. */
-function agreed(ours: CapabilityOffer, theirs: CapabilityOffer): NegotiatedBgpParameters {
+function agreed(ours: OfferedBgpCapabilities, theirs: OfferedBgpCapabilities): NegotiatedBgpParameters {
   const context = { fourOctet: true }
   const decoded = decode(encode(buildOpenMessage(64513, 90, ip("192.0.2.2"), theirs), context), context)
   if (!decoded.ok || decoded.value.kind !== "open") throw new Error("our own OPEN does not decode")
-  const verdict = acceptOpen(decoded.value, {
+  const verdict = validateOpenAndNegotiate(decoded.value, {
     myASN: 64512,
     peerASN: 64513,
     holdSeconds: 90,
@@ -63,7 +67,7 @@ test("RFC 4760 §8: a peer that lists no family supports IPv4, and one that list
   t.deepEqual(agreed({ families: ["ipv4"] }, { families: ["ipv6"] }).families, [])
 })
 
-const offer: SessionCapabilityOffer = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
+const offer: ConfiguredBgpCapabilities = { families: ["ipv4"], routeRefresh: true, gracefulRestart: { seconds: 120 } }
 const full = 2 ** 32 - 1
 const peerOpen = buildOpenMessage(64513, 90, ip("192.0.2.2"), everything)
 const up: readonly BgpFsmEvent[] = [
@@ -104,7 +108,7 @@ test("RFC 8538 §3: a final shutdown is a Hard Reset, and a configuration change
 })
 
 test("RFC 8538 §3.1: the NOTIFICATION inside a Hard Reset is shown if it is valid", (t) => {
-  t.is(describeNotification(toHardReset(createNotification(6, 9))), "Cease/Hard Reset")
+  t.is(describeNotification(wrapInHardResetNotification(createNotification(6, 9))), "Cease/Hard Reset")
   t.is(describeNotification(createNotification(6, 9)), "Cease/Hard Reset")
   t.is(describeNotification(createNotification(6, 9, Uint8Array.of(4, 0))), "Cease/Hard Reset (Hold Timer Expired)")
 })

@@ -1,8 +1,12 @@
 import test from "ava"
 import fc from "fast-check"
-import { getMaxAttributesLength, packUpdates, packWithdrawals } from "../../../../protocols/bgp/pack.ts"
+import {
+  getMaxPathAttributesLength,
+  packPrefixesIntoBgpUpdates,
+  packWithdrawalsIntoBgpUpdates,
+} from "../../../../protocols/bgp/pack.ts"
 import { decode, encode, maxExtendedMessageLength, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
-import { extractRoutes } from "../../../../protocols/bgp/update.ts"
+import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import { ipFromNumber } from "../../../../protocols/ip.ts"
 import { type Prefix, toEnclosingPrefix } from "../../../../protocols/prefix.ts"
 import { hex, ip, prefix, toHex } from "./goldens.ts"
@@ -14,9 +18,9 @@ const hosts = (count: number): Prefix[] =>
 
 test("packing is equivalent to encoding one UPDATE", (t) => {
   const nlri = [prefix("0.0.0.0/0"), prefix("10.0.0.0/9"), prefix("198.51.100.0/24"), prefix("198.51.100.7/32")]
-  const [packed] = packUpdates([{ attributes, prefixes: nlri }], context)
+  const [packed] = packPrefixesIntoBgpUpdates([{ attributes, prefixes: nlri }], context)
   t.is(toHex(packed?.bytes ?? hex("")), toHex(encode({ kind: "update", withdrawn: [], attributes, nlri }, context)))
-  const [withdrawn] = packWithdrawals(nlri)
+  const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
   t.is(
     toHex(withdrawn?.bytes ?? hex("")),
     toHex(encode({ kind: "update", withdrawn: nlri, attributes: {}, nlri: [] }, context)),
@@ -24,7 +28,7 @@ test("packing is equivalent to encoding one UPDATE", (t) => {
 })
 
 test("10,000 host routes with one set of attributes take 13 UPDATEs, all but the last one full", (t) => {
-  const packed = [...packUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
+  const packed = [...packPrefixesIntoBgpUpdates([{ attributes, prefixes: hosts(10_000) }], context)]
   t.is(packed.length, 13)
   t.true(packed.slice(0, -1).every(({ bytes }) => bytes.length > maxBgpMessageLength - 5))
 })
@@ -41,14 +45,14 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
           ...(communities > 0 ? { communities: Array.from({ length: communities }, (_, i) => i) } : {}),
         }
         const advertised: string[] = []
-        for (const { bytes } of packUpdates([{ attributes: set, prefixes }], context)) {
+        for (const { bytes } of packPrefixesIntoBgpUpdates([{ attributes: set, prefixes }], context)) {
           const decoded = decode(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
           advertised.push(...decoded.value.nlri.map(({ text }) => text))
         }
         const withdrawn: string[] = []
-        for (const { bytes } of packWithdrawals(prefixes)) {
+        for (const { bytes } of packWithdrawalsIntoBgpUpdates(prefixes)) {
           const decoded = decode(bytes, context)
           if (bytes.length > maxBgpMessageLength || !decoded.ok || decoded.value.kind !== "update") return false
           withdrawn.push(...decoded.value.withdrawn.map(({ text }) => text))
@@ -64,12 +68,20 @@ test("every prefix is advertised once, in valid messages of at most 4096 octets"
 
 test("attributes at the limit leave room for one IPv6 host route with both next hops", (t) => {
   for (const limit of [maxBgpMessageLength, maxExtendedMessageLength]) {
-    const padding = { flags: 0xc0, code: 99, value: new Uint8Array(getMaxAttributesLength(limit) - 13 - 4).fill(0xa5) }
+    const padding = {
+      flags: 0xc0,
+      code: 99,
+      value: new Uint8Array(getMaxPathAttributesLength(limit) - 13 - 4).fill(0xa5),
+    }
     const { origin, asPath } = attributes
     const mp = { family: "ipv6", nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") } as const
     const prefixes = [prefix("2001:db8::7/128"), prefix("2001:db8::8/128")]
     const packed = [
-      ...packUpdates([{ attributes: { origin, asPath, unknown: [padding] }, mp, prefixes }], context, limit),
+      ...packPrefixesIntoBgpUpdates(
+        [{ attributes: { origin, asPath, unknown: [padding] }, mp, prefixes }],
+        context,
+        limit,
+      ),
     ]
     // One octet less: the short form of the length is enough for one route.
     t.deepEqual(
@@ -86,7 +98,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
   const { origin, asPath } = attributes
   const nlri = [prefix("::/0"), prefix("2001:db8::/33"), prefix("2001:db8:0:1::/64"), prefix("2001:db8::7/128")]
   for (const hops of [{ nextHop: ip("2001:db8::1") }, { nextHop: ip("2001:db8::1"), linkLocal: ip("fe80::1") }]) {
-    const [packed] = packUpdates(
+    const [packed] = packPrefixesIntoBgpUpdates(
       [{ attributes: { origin, asPath }, mp: { family: "ipv6", ...hops }, prefixes: nlri }],
       context,
     )
@@ -95,7 +107,7 @@ test("IPv6: packing is equivalent to encoding one UPDATE, and the routes come fi
     t.is(toHex(packed?.bytes ?? hex("")), toHex(encode(update, context)))
     t.is(packed?.bytes[24], 14)
   }
-  const [withdrawn] = packWithdrawals(nlri)
+  const [withdrawn] = packWithdrawalsIntoBgpUpdates(nlri)
   const update = {
     kind: "update",
     withdrawn: [],
@@ -119,8 +131,8 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           .filter(({ family }) => family === "ipv6")
         const mp = { family: "ipv6", nextHop: ip("2001:db8::1") } as const
         const messages = [
-          ...packUpdates([{ attributes: { origin, asPath }, mp, prefixes }], context, limit),
-          ...packWithdrawals(prefixes, limit),
+          ...packPrefixesIntoBgpUpdates([{ attributes: { origin, asPath }, mp, prefixes }], context, limit),
+          ...packWithdrawalsIntoBgpUpdates(prefixes, limit),
         ]
         const announced: string[] = []
         const withdrawn: string[] = []
@@ -128,7 +140,7 @@ test("every IPv6 prefix is advertised and withdrawn once, in valid messages with
           const decoded = decode(bytes, context)
           if (bytes.length > limit || !decoded.ok || decoded.value.kind !== "update") return false
           if (decoded.value.errors.length > 0) return false
-          const routes = extractRoutes(decoded.value)
+          const routes = extractPrefixesFromBgpUpdate(decoded.value)
           announced.push(...routes.announced.map(({ text }) => text))
           withdrawn.push(...routes.withdrawn.map(({ text }) => text))
         }

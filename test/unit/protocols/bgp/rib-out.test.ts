@@ -1,18 +1,18 @@
 import test from "ava"
 import fc from "fast-check"
 import { decode, maxBgpMessageLength } from "../../../../protocols/bgp/packet.ts"
-import { extractRoutes } from "../../../../protocols/bgp/update.ts"
+import { extractPrefixesFromBgpUpdate } from "../../../../protocols/bgp/update.ts"
 import {
-  type RibOutDiff,
+  type AdjRibOutDiff,
   diffRibOut,
   type OutgoingRouteGroup,
   buildBgpUpdates,
-  type RibOutContext,
+  type OutgoingUpdateParameters,
   type RibOutSnapshot,
 } from "../../../../protocols/bgp/rib-out.ts"
 import { ip, toHex } from "./goldens.ts"
 
-const ebgp: RibOutContext = {
+const ebgp: OutgoingUpdateParameters = {
   myASN: 64512,
   peerASN: 64513,
   fourOctet: true,
@@ -22,7 +22,7 @@ const ebgp: RibOutContext = {
     ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
   },
 }
-const ibgp: RibOutContext = { ...ebgp, peerASN: 64512 }
+const ibgp: OutgoingUpdateParameters = { ...ebgp, peerASN: 64512 }
 const route = (prefix: string, localPref = 0, communities: readonly string[] = []): OutgoingRouteGroup => ({
   localPref,
   communities,
@@ -30,7 +30,11 @@ const route = (prefix: string, localPref = 0, communities: readonly string[] = [
 })
 
 /** Returns the UPDATEs for these routes given the peer's routes in `sent`, and updates `sent`. */
-function send(routes: readonly OutgoingRouteGroup[], sent: Map<string, string>, context: RibOutContext): string[] {
+function send(
+  routes: readonly OutgoingRouteGroup[],
+  sent: Map<string, string>,
+  context: OutgoingUpdateParameters,
+): string[] {
   const summary: string[] = []
   for (const update of buildBgpUpdates(diffRibOut(routes, sent, context), context)) {
     for (const { text } of update.prefixes) {
@@ -40,7 +44,7 @@ function send(routes: readonly OutgoingRouteGroup[], sent: Map<string, string>, 
     const decoded = decode(update.bytes, context)
     if (!decoded.ok || decoded.value.kind !== "update") throw new Error("our own UPDATE does not decode")
     const { attributes } = decoded.value
-    const { announced, withdrawn } = extractRoutes(decoded.value)
+    const { announced, withdrawn } = extractPrefixesFromBgpUpdate(decoded.value)
     summary.push(
       [...withdrawn.map(({ text }) => `-${text}`), ...announced.map(({ text }) => `+${text}`)].join(" ") +
         (attributes.localPref === undefined ? "" : ` pref ${attributes.localPref}`) +
@@ -51,7 +55,7 @@ function send(routes: readonly OutgoingRouteGroup[], sent: Map<string, string>, 
 }
 
 test("MetalLB's routes encode to its golden bytes", (t) => {
-  const bytes = (context: RibOutContext, ...routes: OutgoingRouteGroup[]): string[] =>
+  const bytes = (context: OutgoingUpdateParameters, ...routes: OutgoingRouteGroup[]): string[] =>
     [...buildBgpUpdates(diffRibOut(routes, new Map(), context), context)].map((update) => toHex(update.bytes))
   const marker = "ff".repeat(16)
   t.deepEqual(bytes(ebgp, route("198.51.100.7/32", 100, ["65535:65281"])), [
@@ -150,7 +154,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
   fc.assert(
     fc.property(
       fc.array(someSet, { minLength: 2, maxLength: 6 }),
-      fc.constantFrom<RibOutContext["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
+      fc.constantFrom<OutgoingUpdateParameters["nextHops"]["ipv6"]>(ebgp.nextHops.ipv6, { kind: "unwanted" }),
       (sets, ipv6) => {
         const context = { ...ebgp, nextHops: { ...ebgp.nextHops, ipv6 } }
         const sent = new Map<string, string>()
@@ -159,7 +163,7 @@ test("comparing whole groups gives the same result as comparing each prefix", (t
           const slow = diffRibOut(groups, sent, context)
           const diff = diffRibOut(groups, sent, context, whole)
           if (whole !== undefined) quick++
-          const send = ({ announce, withdraw }: RibOutDiff): string =>
+          const send = ({ announce, withdraw }: AdjRibOutDiff): string =>
             JSON.stringify([
               announce.flatMap(({ key, prefixes }) => prefixes.map(({ text }) => `${text} ${key}`)).sort(),
               withdraw.map(({ text }) => text).sort(),
@@ -191,7 +195,12 @@ test("the single-group fast path matches the table for unsorted, duplicate and e
       const quick = diffRibOut([one], sent, ebgp)
       // A second group, even an empty one, disables the fast path.
       const table = diffRibOut([one, { localPref: 2, communities: [], prefixes: [] }], sent, ebgp)
-      const plain = ({ announce, withdraw, refused, wanted }: RibOutDiff) => ({ announce, withdraw, refused, wanted })
+      const plain = ({ announce, withdraw, refused, wanted }: AdjRibOutDiff) => ({
+        announce,
+        withdraw,
+        refused,
+        wanted,
+      })
       t.deepEqual(plain(quick), plain(table))
       t.is(quick.baseline === undefined, table.baseline === undefined)
     }),

@@ -9,11 +9,11 @@ import {
   openMessageTimeoutMs,
   type BgpSession,
   type BgpSessionConfig,
-  backoffResetUptimeMs,
+  bgpUptimeToResetBackoffMs,
   type BgpFsmState,
   step,
 } from "../../../../protocols/bgp/session.ts"
-import { describeDownReason } from "../../../../protocols/bgp/down-reason.ts"
+import { describeBgpSessionDownReason } from "../../../../protocols/bgp/down-reason.ts"
 import { hex, ip } from "./goldens.ts"
 
 const config: BgpSessionConfig = {
@@ -38,7 +38,7 @@ function brief(effect: BgpFsmEffect): string {
     case "set-timer":
       return `${effect.timer} in ${effect.afterMs}`
     case "state-changed":
-      return effect.to + (effect.reason === undefined ? "" : `: ${describeDownReason(effect.reason)}`)
+      return effect.to + (effect.reason === undefined ? "" : `: ${describeBgpSessionDownReason(effect.reason)}`)
     case "refresh":
       return `refresh ${effect.family}`
     case "connect":
@@ -197,7 +197,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "open-confirm",
     { kind: "keepalive" },
     "established",
-    ["hold in 30000", `stable in ${backoffResetUptimeMs}`, "established"],
+    ["hold in 30000", `stable in ${bgpUptimeToResetBackoffMs}`, "established"],
   ],
   ["open-confirm", { kind: "keepalive-timer" }, "open-confirm", ["send KEEPALIVE", "keepalive in 10000"]],
   [
@@ -446,7 +446,7 @@ test("RFC 4271 §4.4: with a hold time of 0 there is no KEEPALIVE and no hold ti
   const start = createBgpSession({ ...config, holdSeconds: 0 })
   const [session, effects] = run(upTo["open-confirm"], start)
   t.deepEqual(effects, ["send KEEPALIVE", "cancel-timers", "open-confirm"])
-  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${backoffResetUptimeMs}`, "established"])
+  t.deepEqual(run([{ kind: "keepalive" }], session)[1], [`stable in ${bgpUptimeToResetBackoffMs}`, "established"])
 })
 
 test("the OPEN carries the configured router id, else the local address", (t) => {

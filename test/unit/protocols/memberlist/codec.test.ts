@@ -13,10 +13,10 @@ import {
 import { memberlistMessageType } from "../../../../protocols/memberlist/numbers.ts"
 import { decodeGossipPacket, encodeGossipPacket } from "../../../../protocols/memberlist/packet.ts"
 import {
-  verifyAndStripChecksum,
+  verifyAndStripGossipChecksum,
   decodeCompoundMessage,
   decompressGossipMessage,
-  prependChecksum,
+  prependGossipChecksum,
   encodeCompoundMessage,
   compressGossipMessage,
   encodeGossipLabelHeader,
@@ -186,11 +186,11 @@ test("a compressed message that inflates to nothing, or by another algorithm, is
 
 for (const { id, hex: wire, inner, crc32 } of golden.crc) {
   test(`crc ${id}`, (t) => {
-    const checked = prependChecksum(bytes(inner))
+    const checked = prependGossipChecksum(bytes(inner))
     t.is(hex(checked), wire ?? `0c${crc32}${inner}`)
-    t.deepEqual(verifyAndStripChecksum(checked), { ok: true, value: bytes(inner) })
+    t.deepEqual(verifyAndStripGossipChecksum(checked), { ok: true, value: bytes(inner) })
     checked[checked.length - 1] = (checked.at(-1) ?? 0) ^ 1
-    const corrupted = verifyAndStripChecksum(checked)
+    const corrupted = verifyAndStripGossipChecksum(checked)
     t.is(corrupted.ok ? "" : corrupted.error.kind, "bad-checksum")
   })
 }
@@ -266,7 +266,11 @@ test("arbitrary bytes give a packet or an error", (t) => {
     .map(([type, rest]) => Uint8Array.of(type, ...rest))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 600 }), headed, corrupted), (wire) => {
-      for (const input of [wire, compressGossipMessage(wire), prependChecksum(encodeCompoundMessage([wire, wire]))]) {
+      for (const input of [
+        wire,
+        compressGossipMessage(wire),
+        prependGossipChecksum(encodeCompoundMessage([wire, wire])),
+      ]) {
         for (const security of [plainSecurity, { label: new Uint8Array(), keys: [key], acceptsPlaintext: true }]) {
           const result = decodeGossipPacket(input, security)
           if (!result.ok && typeof result.error.kind !== "string") return false

@@ -1,9 +1,9 @@
 import test from "ava"
 import { formatMac } from "../../../../protocols/ethernet/mac.ts"
 import { buildUnsolicitedAdvertisementFrame } from "../../../../protocols/ndp/advertisement.ts"
-import { decodeNdpIpMacBinding, buildSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
+import { decodeNdpIpMacBinding, buildNeighborSolicitationFrame } from "../../../../protocols/ndp/claim.ts"
 import { respondToNdp } from "../../../../protocols/ndp/respond.ts"
-import { decodeSolicitation } from "../../../../protocols/ndp/solicitation.ts"
+import { decodeNeighborSolicitation } from "../../../../protocols/ndp/solicitation.ts"
 import { bytes, ip, mac } from "../../../support/arp/frames.ts"
 import { captured } from "./frames.ts"
 
@@ -44,8 +44,8 @@ test("without the link-layer option, the frame's source MAC is used", (t) => {
 
 test("multicast and unicast solicitations are valid and are answered", (t) => {
   for (const to of [undefined, b]) {
-    const frame = buildSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
-    const decoded = decodeSolicitation(frame.subarray(14))
+    const frame = buildNeighborSolicitationFrame({ mac: a, senderIp: linkLocal, target: vip, to })
+    const decoded = decodeNeighborSolicitation(frame.subarray(14))
     t.like(decoded.ok ? decoded.value : decoded.error, { source: linkLocal, target: vip })
     const answer = respondToNdp(frame, b, new Map([[vip, "here"]]))
     t.is(answer.decision, "reply")

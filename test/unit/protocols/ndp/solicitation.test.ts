@@ -3,7 +3,7 @@ import fc from "fast-check"
 import { computeIcmpv6Checksum } from "../../../../protocols/ndp/checksum.ts"
 import { toMulticastMac, getSolicitedNodeGroup } from "../../../../protocols/ndp/groups.ts"
 import {
-  decodeSolicitation,
+  decodeNeighborSolicitation,
   type NeighborSolicitation,
   type NdpDecodeError,
 } from "../../../../protocols/ndp/solicitation.ts"
@@ -42,20 +42,21 @@ const table: readonly [name: keyof typeof captured, solicitation: NeighborSolici
   ],
 ]
 for (const [name, value] of table) {
-  test(`captured: ${name}`, (t) => t.deepEqual(decodeSolicitation(packetIn(captured[name])), { ok: true, value }))
+  test(`captured: ${name}`, (t) =>
+    t.deepEqual(decodeNeighborSolicitation(packetIn(captured[name])), { ok: true, value }))
 }
 
 test("every truncation is rejected", (t) => {
   const packet = packetIn(captured.solicitation)
   for (let length = 0; length < packet.length; length++) {
-    const decoded = decodeSolicitation(packet.subarray(0, length))
+    const decoded = decodeNeighborSolicitation(packet.subarray(0, length))
     t.is(decoded.ok ? "read" : decoded.error.kind, "truncated")
   }
 })
 
 test("bytes after the IPv6 packet are ignored as padding", (t) => {
   const packet = packetIn(captured.solicitation)
-  t.deepEqual(decodeSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeSolicitation(packet))
+  t.deepEqual(decodeNeighborSolicitation(Uint8Array.from([...packet, 1, 2, 3])), decodeNeighborSolicitation(packet))
 })
 
 /** The captured solicitation with other bytes and the checksum to match. */
@@ -95,14 +96,15 @@ const wrong: readonly [name: string, packet: Uint8Array, error: NdpDecodeError][
   ],
 ]
 for (const [name, packet, error] of wrong) {
-  test(`rejected, RFC 4861 §7.1.1: ${name}`, (t) => t.deepEqual(decodeSolicitation(packet), { ok: false, error }))
+  test(`rejected, RFC 4861 §7.1.1: ${name}`, (t) =>
+    t.deepEqual(decodeNeighborSolicitation(packet), { ok: false, error }))
 }
 
 test("any single flipped bit in the message is rejected", (t) => {
   for (let at = 42; at < 72; at++) {
     const packet = packetIn(captured.solicitation)
     packet[at] = (packet[at] ?? 0) ^ 0x10
-    const decoded = decodeSolicitation(packet)
+    const decoded = decodeNeighborSolicitation(packet)
     t.is(decoded.ok ? "read" : decoded.error.kind, "checksum")
   }
 })
@@ -114,7 +116,7 @@ test("arbitrary bytes give a solicitation or an error", (t) => {
     .map((changes) => changed(Object.fromEntries(changes)))
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 120 }), damaged), (packet) => {
-      decodeSolicitation(packet)
+      decodeNeighborSolicitation(packet)
     }),
   )
   t.pass()

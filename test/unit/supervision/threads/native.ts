@@ -1,5 +1,5 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../../../supervision/thread.ts"
 import type { ThreadStartData } from "../../../../supervision/thread-host.ts"
 import { workerData } from "node:worker_threads"
@@ -12,6 +12,6 @@ await import("../../../../io/system-calls.ts")
 const idle: Actor<unknown, undefined, never> = { kind: "idle", start: () => undefined, receive: (state) => state }
 const silent = () => {}
 runActorInThisThread(idle, {
-  environment: () => createRealEnvironment(),
+  environment: () => createRealActorEnvironment(),
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

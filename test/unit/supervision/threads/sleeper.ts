@@ -1,6 +1,6 @@
 import { createPollLoop } from "../../../../io/poll-loop.ts"
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { runActorInThisThread } from "../../../../supervision/thread.ts"
 
@@ -25,7 +25,7 @@ const silent = () => {}
 runActorInThisThread(sleeper, {
   environment() {
     const loop = createPollLoop()
-    return createRealEnvironment({ timers: loop.timers, immediate: loop.immediate })
+    return createRealActorEnvironment({ timers: loop.timers, immediate: loop.immediate })
   },
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

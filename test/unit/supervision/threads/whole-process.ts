@@ -1,5 +1,5 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../supervision/system.ts"
 import type { BoundUdpSocket } from "../../../../supervision/environment.ts"
@@ -8,7 +8,7 @@ import type { WorkerMessage } from "./worker.ts"
 const silent = () => {}
 const system = startActorSystem({
   name: "whole",
-  environment: createRealEnvironment(),
+  environment: createRealActorEnvironment(),
   log: { debug: silent, info: silent, warn: silent, error: silent },
 })
 

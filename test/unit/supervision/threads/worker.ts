@@ -1,5 +1,5 @@
 import type { Actor } from "../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../supervision/reference.ts"
 import { runActorInThisThread } from "../../../../supervision/thread.ts"
 
@@ -97,6 +97,6 @@ const root: Actor<WorkerConfig, { sum: number; slow: boolean }, WorkerMessage> =
 
 const silent = () => {}
 runActorInThisThread(root, {
-  environment: () => createRealEnvironment(),
+  environment: () => createRealActorEnvironment(),
   log: () => ({ debug: silent, info: silent, warn: silent, error: silent }),
 })

@@ -3,7 +3,7 @@ import { type Layer2Config, type Layer2ActorMessage, layer2Actor } from "../../.
 import type { Layer2State } from "../../../../../actors/layer2/state.ts"
 import { createPacketSocketApi } from "../../../../../io/packet-port.ts"
 import { createPollLoop } from "../../../../../io/poll-loop.ts"
-import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import { runActorInThisThread } from "../../../../../supervision/thread.ts"
 import { log } from "./log.ts"
 
@@ -14,7 +14,7 @@ export interface ThreadConfig extends Layer2Config {
 runActorInThisThread<ThreadConfig, Layer2State, Layer2ActorMessage>(layer2Actor, {
   environment({ descriptors }) {
     const loop = createPollLoop(descriptors)
-    return createRealEnvironment({
+    return createRealActorEnvironment({
       timers: loop.timers,
       immediate: loop.immediate,
       packets: createPacketSocketApi(loop),

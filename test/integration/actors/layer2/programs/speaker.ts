@@ -5,7 +5,7 @@ import { createInterface } from "node:readline"
 import type { Layer2Command, Layer2Report } from "../../../../../actors/layer2/messages.ts"
 import { createFileDescriptorTable } from "../../../../../io/descriptors.ts"
 import type { Actor, Context, ThreadEntryPoint } from "../../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import type { ActorRef } from "../../../../../supervision/reference.ts"
 import { createActorRef, startActorSystem } from "../../../../../supervision/system.ts"
 import type { ThreadConfig } from "./layer2-thread.ts"
@@ -68,7 +68,7 @@ const entry: ThreadEntryPoint<Layer2Command> = {
   url: new URL("./layer2-thread.ts", import.meta.url).href,
   config,
 }
-const system = startActorSystem({ name: "test", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "test", environment: createRealActorEnvironment(), log })
 system.spawn({ id: "speaker", actor: speaker, config: entry })
 
 async function perform(command: SpeakerCommand): Promise<void> {

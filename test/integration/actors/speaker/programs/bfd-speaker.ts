@@ -9,7 +9,7 @@ import type { BfdThreadConfig } from "../../../../../daemon/threads/bfd.ts"
 import type { BgpThreadConfig } from "../../../../../daemon/threads/bgp.ts"
 import { createFileDescriptorTable } from "../../../../../io/descriptors.ts"
 import type { Actor, Log } from "../../../../../supervision/actor.ts"
-import { createRealEnvironment } from "../../../../../supervision/real-environment.ts"
+import { createRealActorEnvironment } from "../../../../../supervision/real-environment.ts"
 import { startActorSystem } from "../../../../../supervision/system.ts"
 import { endpoints, ip, node, service } from "../../../../support/announcer/facts.ts"
 import { bgpNamed, nothing, peerNamed, poolNamed } from "../../../../support/configuration.ts"
@@ -45,7 +45,7 @@ const thread = (file: string, config: unknown) =>
 
 const bgp: BgpThreadConfig = { logLevel: "error", retry: { firstMs: 100, maxMs: 500 } }
 const bfd: BfdThreadConfig = { logLevel: "error", descriptors: createFileDescriptorTable() }
-const system = startActorSystem({ name: "speaker", environment: createRealEnvironment(), log })
+const system = startActorSystem({ name: "speaker", environment: createRealActorEnvironment(), log })
 const cluster = new MemoryClusterApi()
 
 function configure({ peer, profile }: PeerCommand): void {
