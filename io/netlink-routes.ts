@@ -43,8 +43,8 @@ const bodyLength = 12
 /** The size of struct rtnexthop, which describes one next hop of a route, in bytes. */
 const hopLength = 8
 /**
- * A routing table ID of this value or higher does not fit into the netlink header's one-byte field. It is sent only as an
- * attribute.
+ * A routing table ID of this value or higher does not fit into the one-byte field of a route or rule message. It is sent
+ * only as an attribute.
  */
 const compatibleTable = 256
 

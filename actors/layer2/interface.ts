@@ -112,8 +112,8 @@ export interface InterfaceActorState {
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
   /**
-   * Set while this interface hands its addresses over to other nodes. The value is the interface name for the reply to the
-   * parent actor.
+   * Set while the parent actor waits for this interface to finish its hand-overs. The value is the interface name for the
+   * reply.
    */
   readonly handingOver?: string
 }

@@ -176,7 +176,7 @@ export const layer2Actor: Actor<Layer2Config, Layer2State, Layer2ActorMessage> =
         return state
       case "liveness-counted": {
         const watchReports = new Map(state.watchReports)
-        // A failure detection actor sends a last report when it stops. Do not keep that report as the interface's current state.
+        // A failure detection actor sends a last report when it stops. Do not keep it if the interface has no such actor now.
         if (!state.watching.has(message.name)) watchReports.delete(message.name)
         else watchReports.set(message.name, message)
         state.totals.add({ ...emptyArpNdpFrameCounts, dropped: message.dropped })

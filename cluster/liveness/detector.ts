@@ -377,8 +377,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Only the node that would take over the peer's addresses asks for confirmation of the failure. Otherwise the nodes that
-    // reported the failure would be flooded with pings.
+    // Of the nodes that do not monitor the peer, only those that would take over its addresses ask for confirmation.
+    // Otherwise the nodes that reported the failure would be flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)

@@ -31,7 +31,10 @@ export class FailedSpeakerTrafficMonitor {
     return this.#context.host.nowMs() - peer.kernelSeenMs <= getMaxSilenceMs(peer)
   }
 
-  /** Starts TCP probes of a failed peer. They end when the peer stops being alive in gossip, or after `maxUnannouncedTakeoverMs`. */
+  /**
+   * Starts TCP probes of a failed peer. They end when its kernel stops answering, when it is no longer alive in gossip, or
+   * after `maxUnannouncedTakeoverMs`.
+   */
   track(peer: MonitoredPeer): void {
     const nowMs = this.#context.host.nowMs()
     if (!this.has(peer) && !this.hasAnswered(peer)) peer.kernelSeenMs = -Infinity

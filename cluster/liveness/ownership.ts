@@ -265,7 +265,7 @@ export class AddressOwnershipTracker {
 
   /**
    * Wins back clients that may have learned another node's MAC for the address. Announces the address now, and again shortly
-   * afterwards in case that frame is lost. Announcements that are already scheduled do not change.
+   * afterwards in case that frame is lost. Also starts a new burst, unless one began within `burstMs`.
    */
   reclaim(ip: Ip): void {
     const { host } = this.#context

@@ -22,8 +22,8 @@ export const peerDiscoveryGraceMs = 600
 /** If a timer fires later than this, this node assumes that its own process was paused. */
 export const processPauseThresholdMs = 100
 /**
- * How long this node keeps answering for an address that it has lost, by its new role in the election. The `standby` timeout
- * is longer, because the new owner may be a speaker that is still starting.
+ * The longest time for which this node keeps answering for an address that it has lost, by its new role in the election. The
+ * `standby` timeout is longer, because the new owner may be a speaker that is still starting.
  */
 export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 } as const
 /**
@@ -34,5 +34,5 @@ export const addressHandOverTimeoutMs = { standby: 10_000, "handing-over": 2000 
 export const maxUnannouncedTakeoverMs = 10_000
 /** Time in which gossip normally resolves a disagreement about the election. */
 export const gossipConvergenceMs = 1000
-/** The minimum time between two announcements that defend an address in a conflict (DEFEND_INTERVAL in RFC 5227 §1.1). */
+/** The minimum time between two defences of an address against a host outside the cluster (DEFEND_INTERVAL, RFC 5227 §1.1). */
 export const addressDefendIntervalMs = 10_000

@@ -57,8 +57,9 @@ const perNodeMs = 250
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * A node that has just stopped answering is probed every `pauseMs`, for a period of `forMs`. The period covers an etcd leader
- * election, which delays reports to the controller. The controller trusts a delayed report only if a newer one confirms it.
+ * For `forMs` after a node has stopped answering, the pause between rounds of probes is only `pauseMs`. That period covers an
+ * etcd leader election, which delays reports to the controller. The controller trusts a delayed report only if a newer one
+ * confirms it.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */

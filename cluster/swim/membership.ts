@@ -176,7 +176,7 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
   adjustSwimHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // As in memberlist, queue the broadcast under the node's address instead of its name, so that it replaces no other message.
+  // As in memberlist, queue the broadcast under this node's address, so that it does not replace one queued under its name.
   broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 

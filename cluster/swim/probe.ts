@@ -30,7 +30,7 @@ import {
   type SwimStepContext,
 } from "./step-context.ts"
 
-/** Starts the next SWIM probe of a member. Probes are scheduled at a fixed interval, however long each one takes. */
+/** Runs at a fixed interval and starts the next SWIM probe. If a probe is still running, the next one waits for its end. */
 export function onSwimProbeTick(context: SwimStepContext): void {
   const { draft, nowMs } = context
   const { probeIntervalMs } = draft.settings

@@ -8,7 +8,8 @@ const splitAfterMs = 3000
 
 /**
  * Returns another node's claim that conflicts with this node's claim to an address, or undefined. Claims conflict if they
- * have overlapped for `splitAfterMs`. If there are several, the winning claim is returned.
+ * have overlapped for `splitAfterMs`. If this node has no claim, every other claim conflicts. If there are several, the
+ * winning claim is returned.
  */
 export function findConflictingAddressClaim({
   own,
