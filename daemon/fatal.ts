@@ -17,7 +17,7 @@ const messages = [
 
 /**
  * Waits for the daemon's exit code. If the daemon fails with a UserError, logs that error.
- * @throws the error with which `running` rejects, after logging it.
+ * @throws the error with which `daemonExitCode` rejects, after logging it.
  */
 export async function awaitDaemonAndLogFatalError(daemonExitCode: Promise<number>): Promise<number> {
   try {

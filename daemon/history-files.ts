@@ -57,7 +57,7 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   /**
-   * Reads the end of an event history file. The read limit is eight times the size at which files are rotated. A file can outgrow
+   * Reads the end of an event history file. It reads at most eight times the size at which files are rotated. A file can outgrow
    * the rotation size, because it starts with a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {

@@ -21,8 +21,8 @@ export interface ControllerLeadership {
   /** Returns the Lease's name, or undefined without leader election. */
   readonly lease: () => string | undefined
   /**
-   * Returns true while this controller is the leader. It checks whether the Lease has expired, so that a process that was paused
-   * for a long time does not act as the leader.
+   * Returns true while this controller is the leader. It checks whether the renew deadline has passed, so that a process that
+   * was paused for a long time does not act as the leader.
    */
   readonly isLeading: () => boolean
   /** Returns why this controller cannot become the leader, or undefined if it can. */
@@ -125,7 +125,7 @@ export function createControllerLeadership(
   }
 }
 
-/** Wraps the Kubernetes API client, so that writes are not sent while this controller is not the leader. */
+/** Wraps the Kubernetes API client, so that the controller's writes are not sent while it is not the leader. */
 export function restrictWritesToLeader(api: ClusterApi, isLeader: () => boolean): ClusterApi {
   return {
     watch: (wanted, on) => api.watch(wanted, on),

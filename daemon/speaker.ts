@@ -54,8 +54,8 @@ import { exportThreadPriorityMetrics, exportGossipMetrics } from "./metrics/comp
 import { queryActor } from "./query-actor.ts"
 
 /**
- * The interval between health checks of the connection to the API server. A check also runs at once if this speaker's
- * heartbeats show that the API server's node has failed.
+ * The interval between health checks of the connection to the API server. A check also runs at once if this speaker probes
+ * the API server's node and that node stops answering.
  */
 const apiHealthCheckMs = 2_000
 /** How long to wait for diagnostic probes. It is longer than any probe's own timeout, so that such a timeout is reported. */

@@ -15,8 +15,9 @@ interface Connection {
 }
 
 /**
- * Limits the number of connections to one port. At the limit, the oldest idle connection is closed. A connection counts as idle
- * unless the server is handling a fully received request from it, so slow clients cannot hold on to connections.
+ * Limits the number of connections to one port. At a limit, the oldest idle connection of the busiest source address is closed.
+ * A connection counts as idle unless the server is handling a fully received request from it, so slow clients cannot hold on to
+ * connections.
  */
 export class ConnectionLimiter {
   readonly #limits: ConnectionLimits
@@ -76,7 +77,7 @@ type Endpoints = Pick<Socket, "remoteAddress" | "remotePort" | "localAddress">
 
 /**
  * Returns a map key that identifies a connection by its addresses and remote port. The socket object is unsuitable as a key,
- * because TLS and HTTP/2 wrap it in other objects. It is used only for Unix sockets, which have no addresses.
+ * because TLS and HTTP/2 wrap it in other objects. Only a Unix socket, which has no addresses, is its own key.
  */
 const getConnectionKey = (socket: Endpoints): unknown => {
   const { remoteAddress, remotePort, localAddress } = socket

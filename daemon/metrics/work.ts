@@ -8,7 +8,7 @@ export interface WorkQueueMetrics {
   readonly counts: WorkQueueCounts
   /** The number of queue items that can be processed concurrently. */
   readonly workers: number
-  /** True if the work is done at once without a real queue, although it is reported in the work queue metrics. */
+  /** True if the work is done at once, without a queue. It then appears only in the reconcile metrics. */
   readonly isUnqueued?: boolean
 }
 
