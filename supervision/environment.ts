@@ -206,7 +206,7 @@ export interface PacketSocketApi {
   readonly capture?: (at: PacketCaptureFilter, on: PacketSocketHandlers) => Outcome<PacketSocket>
 }
 
-/** Selects the packets to capture. All gossip packets match. ARP, NDP, BGP and BFD packets match if they concern `address`. */
+/** Selects the packets to capture: this speaker's gossip, and the ARP, NDP, BGP and BFD packets that concern `address`. */
 export interface PacketCaptureFilter {
   readonly interfaceIndex: number
   /** The IPv4 or IPv6 address whose packets are captured, as text. */

@@ -81,7 +81,7 @@ export function planRestartsAfterActorExit(
 const shouldRestart = (restart: ActorRestartPolicy, { reason }: Pick<ActorExit, "reason">): boolean =>
   restart === "permanent" || (restart === "transient" && reason === "crash")
 
-/** Returns the IDs of the child actors to restart after child `id` has exited. The list includes `id`. */
+/** Returns the IDs of the child actors that the strategy affects when child `id` exits. The list includes `id`. */
 function listAffected({ policy: { strategy }, children }: ActorSupervisorState, id: string): readonly string[] {
   if (strategy === "one_for_one") return [id]
   const ids = [...children.keys()]

@@ -38,8 +38,8 @@ const loadMs = 30_000
 const terminateMs = 5_000
 const snapshotMs = 1_000
 /**
- * The maximum number of hung worker threads. A thread that hangs in a system call cannot be terminated, and holds about 12 MiB.
- * At this limit, no replacement thread is started until a hung thread exits.
+ * The maximum number of hung worker threads per module. A thread that hangs in a system call cannot be terminated, and holds
+ * about 12 MiB. At this limit, no replacement thread is started until a hung thread exits.
  */
 const maxHungWorkers = 2
 /** The pending exits of hung workers, by module URL. */

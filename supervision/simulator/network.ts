@@ -28,7 +28,7 @@ export type SimulatedTrafficKind = "sockets" | "frames"
 export interface SimulatedFaultControl {
   /** Blocks traffic between `a` and `b`, or between `a` and all hosts. `plane` limits it to one class of traffic. */
   partition(a: string, b?: string, plane?: SimulatedTrafficKind): void
-  /** Ends the network partitions that involve the given hosts. Without arguments, ends all partitions. */
+  /** Ends the partition between `a` and `b`, or all partitions of `a`. Without arguments, ends all partitions. */
   heal(a?: string, b?: string): void
   shape(conditions: Partial<SimulatedDelayAndLoss>): void
   /** Sets additional packet loss in one direction, from 0 to 1. */
