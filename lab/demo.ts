@@ -135,8 +135,8 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   return {
     shop,
     /**
-     * Checks that crashing the speakers' actors changed no route on the BIRD router. Then deletes the Service as a control, to
-     * prove that BIRD's log does show route changes.
+     * Checks that the crashes of the actors and the speaker changed no route on the BIRD router. Then deletes the Service as a
+     * control, to prove that BIRD's log does show route changes.
      */
     async end(): Promise<void> {
       await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
