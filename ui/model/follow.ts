@@ -70,7 +70,7 @@ export function watchClusterObjects(
   }
 }
 
-/** Converts a watch key (`namespace/name` or `name`) to the key of an `KubernetesObjectMap`. */
+/** Converts a watch key (`namespace/name` or `name`) to the key of a `KubernetesObjectMap`. */
 function toObjectSetKey(kind: string, key: string): string {
   const [name = "", namespace = ""] = key.split("/").reverse()
   return toKubernetesObjectKey({ kind, namespace, name })

@@ -59,8 +59,8 @@ export interface NodeViewModel {
   readonly name: string
   readonly addresses: readonly string[]
   /**
-   * The state of the node's speaker. `silent` means that no other node can reach this node. `not-known` means that Pods
-   * cannot be read, or that the view model describes a past time.
+   * The state of the node's speaker. `silent` means that a working speaker reports this node as unreachable. `not-known` means
+   * that Pods cannot be read, or that the view model describes a past time.
    */
   readonly speaker: "ready" | "not-ready" | "silent" | "none" | "not-known"
   /** The reason why the node is not allowed to announce Service addresses. Absent if it is allowed to. */
