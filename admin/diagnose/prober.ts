@@ -34,7 +34,7 @@ export class ServiceProbeRunner {
 
   /**
    * Runs the network probes for one Service. First waits until the nodes involved can take another probe. If
-   * `shouldCountRequests` is true, also counts the ARP and NDP requests that reached the announcing node.
+   * `shouldCountRequests` is true, also counts the ARP and NDP probes that reached the announcing node.
    */
   async probe(input: DiagnosisInput, shouldCountRequests: boolean): Promise<NetworkProbeResults> {
     const finished = Promise.withResolvers<void>()
@@ -114,7 +114,7 @@ export class ServiceProbeRunner {
 }
 
 /**
- * Returns how many ARP and NDP requests the announcing node received between two readings of its counters. Returns an empty list
+ * Returns how many ARP and NDP probes the announcing node received between two readings of its counters. Returns an empty list
  * if a reading is missing.
  */
 function subtractCounters(before: NodeProbeResults, after: NodeProbeResults): readonly NodeProbeResults[] {

@@ -27,7 +27,7 @@ export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresE
    * The configuration compiled for the whole cluster, without applying node selectors. Absent if there is no valid configuration.
    */
   readonly clusterWide?: ConfigurationSnapshot
-  /** The validation errors in the current MetalLB resources, collected from all nodes. */
+  /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
   readonly errors: readonly ValidationError[]
   /** The invalid objects that were left out of the compiled configuration, as `Kind name`. Absent if there are none. */
   readonly omitted?: readonly string[]
