@@ -44,7 +44,7 @@ export function validateObjectName(
 // The characters of generated names. Without vowels and look-alike characters, they cannot spell words.
 const letters = "bcdfghjklmnpqrstvwxz2456789"
 
-/** Appends five random characters to `appendRandomNameSuffix`. The result has at most 63 characters. */
+/** Appends five random characters to `base`, the value of `metadata.generateName`. The result has at most 63 characters. */
 export function appendRandomNameSuffix(base: string): string {
   const suffix = [...randomBytes(5)].map((byte) => letters[byte % letters.length]).join("")
   return `${base.slice(0, 58)}${suffix}`

@@ -252,8 +252,8 @@ export const crdApiBehavior: KindApiBehavior = {
 }
 
 /**
- * The behavior of workload kinds, such as Deployment. They have `metadata.generation` and a status subresource. The embedded API
- * server only stores these objects, and creates no Pods for them.
+ * The behavior of kinds that have `metadata.generation` and a status subresource, such as Deployment, Ingress and
+ * PersistentVolume. The embedded API server only stores these objects. No controller acts on them.
  */
 export const workloadApiBehavior: KindApiBehavior = {
   hasGeneration: true,
