@@ -19,7 +19,7 @@ export const createTroupeNamespaceOption = (): Option =>
 
 /**
  * Adds the options that select a cluster and Troupe's namespace. If --troupe-namespace is omitted, the namespace is detected
- * before the command runs.
+ * before the command runs. If the command uses no cluster, as with files or --socket, the default namespace applies.
  */
 export const addClusterAndNamespaceOptions = (command: TroupeCommand): TroupeCommand =>
   addClusterSelectionOptions(command)
