@@ -8,7 +8,7 @@ import type { ResourceWriterDependencies } from "./writer.ts"
 
 /**
  * Creates a writer for a custom resource in which a speaker reports its state, such as a ServiceReport. The object is named after
- * the node. If `isUrgent` is true and a write is slow, a second copy of the request is sent in parallel.
+ * the node. If `isUrgent` is true and a write is slow, more copies of the request are sent in parallel.
  */
 export function createSpeakerReportWriter<Report extends { readonly nodeName: string }>(
   { path, resource, apiVersion, kind }: ApiResourceCollection,
