@@ -84,7 +84,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
-  // A node that was declared dead stays dead until it responds again, even if the speakers' reports lapse during a restart.
+  // A node that was declared dead stays dead unless a check above ends that, even if the reports lapse while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)

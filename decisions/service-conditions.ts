@@ -8,8 +8,8 @@ export interface ServiceConditionDefinition {
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons for the same problem. A speaker's report with such a reason does not set the condition. If the
-   * condition is already set, the report replaces its reason and message.
+   * More specific reasons for the same problem. A speaker's report with such a reason does not set the condition. While
+   * reports with one of `reasons` set it, the more specific report supplies its reason and message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
   /** The status that the condition gets while a speaker reports a finding with one of `reasons`. */

@@ -116,7 +116,7 @@ const hasAllAnswers = (input: DiagnosisInput, { probeNames }: DiagnosisProbePlan
 
 /**
  * Fills in the cause of a diagnosis from the explanation of its first failed check. The cause counts as certain only if all
- * checks were completed, because an incomplete check may hide the real cause.
+ * earlier checks and all probes were completed, because an incomplete check may hide the real cause.
  */
 function toCauseFields(service: string, finding: DiagnosisFinding, isComplete: boolean) {
   const { cause, certainty = "certain", evidence = [], candidates = [], fix, commands = [] } = finding

@@ -32,7 +32,8 @@ const exitCodes = { works: exitCode.ok, broken: exitCode.failed, unknown: exitCo
 
 /**
  * Combines check results into the overall state that `troupe diagnose`, `troupe status`, `troupe top` and the web UI show. The
- * state is `broken` if any check failed. It is `works` if at least one check applies and all applicable checks passed.
+ * state is `broken` if any check failed. It is `works` if at least one check passed, and all others passed, do not apply or
+ * cannot be tested from inside the cluster.
  */
 export function summarizeDiagnosticChecks(checks: readonly DiagnosticCheckOutcome[]): DiagnosticCheckSummary {
   const listMessages = (outcomes: readonly DiagnosticCheckOutcome[]) => [

@@ -94,7 +94,10 @@ export class AllocationTable {
     return response
   }
 
-  /** Registers addresses that a Service already has. Skips addresses that are in no pool or conflict with another Service. */
+  /**
+   * Registers addresses that a Service already has. Registers none if one of them is in no pool. If a pool refuses, for example
+   * because of a conflict with another Service, its addresses are skipped.
+   */
   adopt({ terms, addresses: all }: AddressAssignment): void {
     let otherPool = ""
     for (const [{ name: pool }, addresses] of groupByPool(this.#pools, all) ?? []) {

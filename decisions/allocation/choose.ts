@@ -82,8 +82,8 @@ function listFamilyOptions(family: IpFamilyOrDualStack, { ipFamilyPolicy, ipFami
 }
 
 /**
- * Gives the Service its previous addresses back, or at least one of them. An address is restored only if the Service could also
- * get a new address from the same pool.
+ * Gives the Service its previous addresses back, or at least one of them. An address is restored only from a pool that the Service
+ * requests or, if it requests none, from a pool that may assign to it automatically.
  */
 function* restoreRetained(
   context: AllocationContext,

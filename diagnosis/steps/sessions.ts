@@ -51,7 +51,8 @@ export function explainBgpSessionsDown(input: DiagnosisInput, firstSession: Node
 }
 
 /**
- * Explains a BGP outage using only the Service's status condition. Used if the user has no permission to read the BGP sessions.
+ * Explains a BGP outage using only the Service's status condition. Used if the state of the BGP sessions is not available,
+ * for example because the user may not read it.
  */
 export const explainBgpSessionDownCondition = (input: DiagnosisInput, conditionMessage: string): DiagnosisFinding => ({
   cause: "bgp-session-down",

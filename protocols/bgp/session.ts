@@ -72,7 +72,8 @@ export interface BgpSession {
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
   /**
-   * The number of connection attempts since the session last stayed established for `bgpUptimeToResetBackoffMs` (ConnectRetryCounter).
+   * The number of failed or lost connections since the session last stayed established for `bgpUptimeToResetBackoffMs`
+   * (ConnectRetryCounter).
    */
   readonly failures: number
   /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
