@@ -41,7 +41,10 @@ import type { Context } from "../../supervision/actor.ts"
 export type PoolMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /** Updates which of the pool's addresses are reserved for a Service. Only the listed addresses are affected. */
+  /**
+   * Updates the reasons to avoid addresses of the pool: retention for a Service, a known other use, or a probe result. Only the
+   * listed addresses are affected.
+   */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
   /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
   | {

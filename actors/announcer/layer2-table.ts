@@ -27,8 +27,8 @@ export interface Layer2TableState {
    */
   readonly taken: Map<Ip, number>
   /**
-   * The time at which this node gave up each address because another device answered for it. An entry is needed only until the
-   * layer 2 thread's next report shows the change. Mutated in place.
+   * The time at which this node gave up each address because another node with a stronger claim answered for it. An entry is
+   * needed only until the layer 2 thread's next report shows the change. Mutated in place.
    */
   readonly yielded: Map<Ip, number>
 }
@@ -65,8 +65,8 @@ export function withLayer2Report(layer2: Layer2TableState, report: Layer2Report,
 }
 
 /**
- * Records that this node took an address over, or gave it up to another device. The layer 2 thread's periodic report can take
- * up to one second to show the change.
+ * Records that this node took an address over, or gave it up to another node. The layer 2 thread's periodic report can take up
+ * to one second to show the change.
  */
 export function recordAddressOwnershipChange(
   { taken, yielded }: Layer2TableState,

@@ -94,7 +94,7 @@ const syncIntervalMs = 5_000
 
 /**
  * Decides whether to exchange gossip state (push/pull) at once with a member that also announces one of this node's addresses.
- * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `startPushPullWith` is that member's
+ * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `syncWith` is that member's
  * name, or undefined if the event is of another kind or an exchange was requested recently.
  */
 export function planGossipSyncOnAddressConflict(

@@ -198,8 +198,8 @@ export function publishLayer2NetworkState(state: AnnouncerState, context: Contex
 }
 
 /**
- * Tells the layer 2 thread that a drain has started or ended, and records that for this node's gossip metadata. Call it after
- * all Services have been re-evaluated.
+ * Publishes the addresses and routes after a drain has started or ended, or a shutdown has begun. Then records the drain state
+ * for this node's gossip metadata. Call it after all Services have been re-evaluated.
  */
 export function publishDrainState(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   publishAnnouncements(state, context)

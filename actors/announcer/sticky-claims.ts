@@ -90,8 +90,8 @@ export function claimAnnouncedStickyAddresses(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // List existing `sticky` address claims before new ones. When the gossip metadata is full, the last claims are dropped, and
-  // their addresses could move to another node.
+  // List first the claims for which this node is not the normal leader, and within each group the existing claims. When the
+  // gossip metadata is full, the last claims are dropped, and their addresses could move to another node.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(

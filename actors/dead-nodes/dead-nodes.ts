@@ -86,8 +86,8 @@ interface DeadNodesState {
  */
 const maxPromptSilenceMs = 1_000
 /**
- * How long after a late report of an unresponsive node a second report can confirm it. The speaker probes the node again within
- * this time.
+ * The minimum time between a late report of an unresponsive node and the report that confirms it. The speaker probes the node
+ * again within this time.
  */
 const confirmAfterMs = 400
 /**

@@ -32,7 +32,8 @@ export interface NodeWatchConfig {
 /** The TCP ports on which other nodes are probed. A refused connection counts as a reply. */
 export interface NodeProbeTcpPorts {
   /**
-   * The TCP port for periodic probes of healthy nodes. Nothing should listen on it, so that the kernel refuses the connection.
+   * The TCP port for periodic probes of healthy nodes. It should be closed to other nodes, so that the kernel refuses the
+   * connection. The speaker listens on it only on loopback.
    */
   readonly routine: number
   /** The additional ports that are probed when a node seems unresponsive: those of gossip and the kubelet. */
@@ -65,7 +66,7 @@ interface NodeWatchState {
   round: number
   requestedAtMs: number
   answered: Set<string>
-  /** The TCP port on which each node last replied. It is probed first, because a firewall may block the default port. */
+  /** The TCP port on which each node last replied. Routine probes use it, because a firewall may block the default port. */
   readonly portOf: Map<string, number>
 }
 

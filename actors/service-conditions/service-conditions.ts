@@ -133,7 +133,10 @@ function reconcile(state: ServiceConditionsState, context: Context<Message>): vo
   if (unexpired.length > 0) context.timers.set("reconcile", expiryCheckMs, { kind: "reconcile" })
 }
 
-/** Records a Warning Event for each Service on which a split-brain or reachability condition newly shows a problem. */
+/**
+ * Records a Warning Event for each Service on which the given condition newly shows a problem. Only the reachability condition
+ * has such an Event.
+ */
 function recordEvents(
   { type, status, event }: ServiceConditionDefinition,
   { services, api }: ServiceConditionsState,
