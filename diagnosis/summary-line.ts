@@ -23,7 +23,7 @@ export const summarizeLostNeighborRequests = (address: string, leader: string): 
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
-export const summarizeLeaderNotReplying = (address: string, leader: string): ServiceFailureSummary => ({
+export const summarizeMissingArpNdpReply = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
   reason: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
 })

@@ -68,5 +68,5 @@ export function explainConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `possible cause: ${hints.join(", or ")}; this host dropped no segment, so check the peer's counters ${names}`
+  return `possible cause: ${hints.join(", or ")}; this host rejected no TCP segment, so check the peer's counters ${names}`
 }

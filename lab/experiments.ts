@@ -61,7 +61,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       if (target === "gossip") return `${done}; the node should keep announcing its addresses`
       if (ip === undefined) return `${done}; the node announced no layer 2 address`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms, now on ${to}`
+      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms; ${to} now answers for it`
     },
   }
 }

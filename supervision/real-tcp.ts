@@ -149,7 +149,7 @@ export const listenTcp: SocketApi["listenTcp"] = (at, on) =>
     const onListening = () => {
       isOpen = true
       const local = server.address()
-      if (local === null || typeof local === "string") throw new Error("a TCP listener without an address")
+      if (local === null || typeof local === "string") throw new Error("the TCP listener reports no local address")
       resolve(ok({ local: { address: local.address, port: local.port }, close: () => void server.close() }))
     }
     try {

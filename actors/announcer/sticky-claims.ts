@@ -189,8 +189,8 @@ export function buildOwnGossipMetadata(
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // After a restart of the announcer, wait for gossip to report the `sticky` address claims that this node published earlier.
-  // Publishing now would overwrite them.
+  // A restarted announcer actor does not know which addresses this node has claimed under the `sticky` election policy.
+  // Wait for gossip to report those claims, because publishing now would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,

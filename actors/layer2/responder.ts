@@ -154,8 +154,8 @@ export class ArpNdpResponder {
   }
 
   /**
-   * Sends a gratuitous ARP or an unsolicited Neighbor Advertisement. Returns false if the packet limit does not allow
-   * it now.
+   * Sends a gratuitous ARP or an unsolicited Neighbor Advertisement. Returns false, without sending, if the send rate
+   * limit is reached.
    */
   announce(ip: Ip): boolean {
     const frames = this.#protocol.announcement(this.mac, ip)

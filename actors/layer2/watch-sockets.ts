@@ -21,7 +21,7 @@ export interface LivenessSocketHandlers {
 const harmless: ReadonlySet<string> = new Set(["ether-type", "operation", "not-gratuitous", "probe"])
 
 /** The sockets on one interface that exchange heartbeats and receive the ARP and NDP replies and announcements of other hosts. */
-export class LivenessSockets {
+export class FailureDetectionSockets {
   /** The interface of these sockets. It may be replaced as long as its index and MAC stay the same. */
   link: NetworkInterface
   /** False if a socket could not be opened. The error has been logged. */

@@ -21,7 +21,7 @@ import { logLivenessEvent } from "./log-event.ts"
 import type { Layer2OwnershipEvent } from "./messages.ts"
 import type { LinkActivityTracker } from "./link-activity.ts"
 import type { SharedLayer2Resources } from "./node-resources.ts"
-import { LivenessSockets } from "./watch-sockets.ts"
+import { FailureDetectionSockets } from "./watch-sockets.ts"
 
 export interface LivenessActorConfig {
   readonly parent: ActorRef<LivenessActorOutput>
@@ -103,7 +103,7 @@ class Watch implements SegmentLivenessEnvironment {
   readonly #context: Context<LivenessActorMessage>
   readonly #segment: SegmentLivenessMonitor
   #current: LivenessDesiredState | undefined
-  #sockets: LivenessSockets | undefined
+  #sockets: FailureDetectionSockets | undefined
   #timer: { readonly dueMs: number; readonly cancel: CancelFunction } | undefined
   /** The number of open TCP probes of gossip ports. Node's event loop has to run while there are any. */
   #connections = 0
@@ -269,7 +269,7 @@ class Watch implements SegmentLivenessEnvironment {
   #openSockets(on: LivenessDesiredState): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
-    this.#sockets = new LivenessSockets(on, environment.packets, log, {
+    this.#sockets = new FailureDetectionSockets(on, environment.packets, log, {
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),

@@ -2,7 +2,7 @@ import type { ServiceProblemReason, DetectedServiceProblem } from "../../config/
 import type { ServiceKey } from "../../config/facts.ts"
 import {
   formatServiceFailureSummary,
-  summarizeLeaderNotReplying,
+  summarizeMissingArpNdpReply,
   summarizeLostNeighborReplies,
   summarizeLostNeighborRequests,
   type ServiceFailureSummary,
@@ -70,6 +70,6 @@ function classifyLoss(
   replies: number,
 ): readonly [ServiceProblemReason, ServiceFailureSummary] {
   if (requests === 0) return ["RequestsLost", summarizeLostNeighborRequests(address, self)]
-  if (replies === 0) return ["NotAnswering", summarizeLeaderNotReplying(address, self)]
+  if (replies === 0) return ["NotAnswering", summarizeMissingArpNdpReply(address, self)]
   return ["RepliesLost", summarizeLostNeighborReplies(address, self, true)]
 }

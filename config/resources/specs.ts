@@ -7,7 +7,7 @@ import { ipAddressPoolSchema } from "./ip-address-pool.ts"
 import { l2AdvertisementSchema } from "./l2-advertisement.ts"
 import type { TypedSchema } from "./schema.ts"
 
-/** The schema of each kind's `spec`, in the version that is read. */
+/** The `spec` schema of each configuration kind, in the API version that Troupe requests. */
 export const specSchemasByKind: Readonly<Record<ConfigurationKind, TypedSchema<Readonly<Record<string, unknown>>>>> = {
   IPAddressPool: ipAddressPoolSchema,
   L2Advertisement: l2AdvertisementSchema,

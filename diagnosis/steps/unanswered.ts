@@ -1,6 +1,6 @@
 import type { DiagnosisAdvice, DiagnosisFinding } from "../diagnosis.ts"
 import {
-  summarizeLeaderNotReplying,
+  summarizeMissingArpNdpReply,
   getNeighborProtocol,
   summarizeLostNeighborReplies,
   summarizeLostNeighborRequests,
@@ -149,7 +149,7 @@ function describeLosses({ installNamespace }: DiagnosisInput, leader: string, ad
     NotAnswering: {
       ...common,
       cause: "leader-does-not-reply",
-      ...summarizeLeaderNotReplying(address, leader),
+      ...summarizeMissingArpNdpReply(address, leader),
       fix: [
         {
           text: "Look for send errors in the speaker's log",

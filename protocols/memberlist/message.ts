@@ -267,7 +267,10 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/** Records in `progress` how far decoding has come, and returns `value`. Returns undefined if reading `value` has failed. */
+/**
+ * Call this after decoding `value`. It saves the reader's position in `progress`, so that decoding can resume there, and returns
+ * `value`. If the reader has failed, it saves nothing and returns undefined.
+ */
 function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

@@ -239,7 +239,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "possible cause: a wrong or missing password on either side; this host dropped no segment, so check the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
+    "possible cause: a wrong or missing password on either side; this host rejected no TCP segment, so check the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
   ],
   ["ao", undefined, "0 0 0 0 1", "1 segment arrived with a wrong signature: the keys differ (TCPAOBad of this host)"],
   [
@@ -252,7 +252,7 @@ for (const [signedWith, minimumTtl, values, text] of [
     undefined,
     255,
     "0 0 0 0 0",
-    "possible cause: TTL security on one side only; this host dropped no segment, so check the peer's counters TCPMinTTLDrop",
+    "possible cause: TTL security on one side only; this host rejected no TCP segment, so check the peer's counters TCPMinTTLDrop",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)
