@@ -44,7 +44,7 @@ const columns: Readonly<Record<string, RegExp>> = {
   communities: /^NAME +AGE\nnames +\d+s\n$/,
   servicel2statuses: /^NAME +ALLOCATED NODE +SERVICE NAME +SERVICE NAMESPACE\nl2-x/,
   servicebgpstatuses: /^NAME +NODE +SERVICE NAME +SERVICE NAMESPACE\nbgp-x/,
-  configurationstates: /^NAME +RESULT +ERRORSUMMARY +AGE\ncontroller +Valid .*\d+s\nsomebody/,
+  configurationstates: /^NAME +RESULT +ERRORSUMMARY +AGE\ncontroller +Valid .*\d+s\nexample/,
 }
 
 /** Objects that a schema or a CEL rule rejects, with the expected messages. */
