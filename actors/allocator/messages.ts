@@ -66,7 +66,7 @@ export type PoolReply =
 export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
   /**
-   * What to do: `adopt` only registers the Service's existing addresses with the pools. `converge` is a full reconcile, which
+   * The kind of reconcile. `adopt` only registers the Service's existing addresses with the pools. `converge` is a full reconcile, which
    * may assign or release addresses.
    */
   readonly mode: "adopt" | "converge"

@@ -3,7 +3,7 @@ import type { SplitBrainWitnessCommand, SplitBrainWitnessConflict } from "../../
 import type { ActorRef } from "../../supervision/reference.ts"
 
 /**
- * What a speaker does when the witness (an external store) shows that two nodes announce the same address.
+ * A speaker's reaction when the witness (an external store) shows that two nodes announce the same address.
  * - `report`: both nodes keep announcing, and the conflict is reported.
  * - `settle`: the node with the older claim stops announcing, but only if the nodes reach each other by gossip.
  * - `fence`: the node with the older claim always stops announcing.

@@ -1,10 +1,11 @@
+import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import { checkCelRules } from "../../api-server/schema/cel.ts"
 import { pruneUnknownFields } from "../../api-server/schema/prune.ts"
 import { validateAgainstSchema } from "../../api-server/schema/validate.ts"
 import type { OpenApiSchema } from "../../api-server/definition.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 import { customResourceDefinitions } from "../../kubernetes/resources/definitions.ts"
-import { getKubernetesObjectId, isMetalLBResource, metallbGroup } from "./objects.ts"
+import { getKubernetesObjectId, isMetalLBResource } from "./objects.ts"
 
 /** An error or warning about one field of an object. */
 export interface ResourceFieldError {
@@ -38,11 +39,11 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
   if (found === undefined)
     return failWith(
       "kind",
-      `the group ${metallbGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
+      `the group ${metallbApiGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
     )
-  const version = found.spec.versions.find(({ name }) => `${metallbGroup}/${name}` === apiVersion)
+  const version = found.spec.versions.find(({ name }) => `${metallbApiGroup}/${name}` === apiVersion)
   if (version === undefined) {
-    const known = found.spec.versions.map(({ name }) => `${metallbGroup}/${name}`).join(", ")
+    const known = found.spec.versions.map(({ name }) => `${metallbApiGroup}/${name}`).join(", ")
     return failWith("apiVersion", `${asString(kind)} has no version ${asString(apiVersion)}. Available: ${known}`)
   }
   // The API server ignores the status of an applied object.

@@ -1,3 +1,4 @@
+import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import { type JsonObject, getObjectAt, asString } from "../../kubernetes/client/json.ts"
 
 /** Identifies an object regardless of its API version. */
@@ -9,8 +10,6 @@ export interface KubernetesObjectId {
 }
 
 const clusterScoped = new Set(["Node", "Namespace", "ServiceCIDR"])
-/** The API group of MetalLB's custom resources. */
-export const metallbGroup = "metallb.io"
 
 /**
  * Returns an object's ID. The namespace defaults to `installNamespace` for MetalLB resources and Secrets, and to
@@ -39,7 +38,7 @@ export const getApiGroup = ({ apiVersion }: JsonObject): string => {
 }
 
 /** Returns true for an object of the group `metallb.io`. */
-export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbGroup
+export const isMetalLBResource = (object: JsonObject): boolean => getApiGroup(object) === metallbApiGroup
 
 /** The objects of a cluster, by `toKubernetesObjectKey`. */
 export type KubernetesObjectMap = ReadonlyMap<string, JsonObject>

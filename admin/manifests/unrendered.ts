@@ -1,3 +1,4 @@
+import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import path from "node:path"
 import { apiGroup } from "../../common/api-group.ts"
 import {
@@ -9,7 +10,7 @@ import {
   asStringArray,
 } from "../../kubernetes/client/json.ts"
 import { validateMetallbResource, type ResourceFieldError } from "./check-object.ts"
-import { isMetalLBResource, metallbGroup, inferInstallNamespace } from "./objects.ts"
+import { isMetalLBResource, inferInstallNamespace } from "./objects.ts"
 import {
   type ManifestFileError,
   type Manifest,
@@ -112,7 +113,7 @@ function withKustomizedNamespace(manifest: Manifest, kustomizations: readonly Ma
 function findVariables(object: JsonObject): readonly { readonly field: string; readonly name?: string }[] {
   if (!isMetalLBResource(object) && getObjectAt(object, "spec")["type"] !== "LoadBalancer") return []
   const { name, namespace, annotations } = getObjectAt(object, "metadata")
-  const prefixes = [apiGroup, metallbGroup, "metallb.universe.tf"]
+  const prefixes = [apiGroup, metallbApiGroup, "metallb.universe.tf"]
   const ownAnnotations = Object.entries(getObjectAt(annotations)).filter(([key]) =>
     prefixes.some((prefix) => key.startsWith(prefix)),
   )

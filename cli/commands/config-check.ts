@@ -1,3 +1,4 @@
+import { metallbApiGroup } from "../../kubernetes/resources/kind.ts"
 import { pluralize } from "../../diagnosis/text.ts"
 import type { BgpMode } from "../../config/modes.ts"
 import {
@@ -9,12 +10,7 @@ import {
 import { asString } from "../../kubernetes/client/json.ts"
 import { UserError } from "../../common/user-error.ts"
 import { exitCode } from "../../common/exit-code.ts"
-import {
-  getKubernetesObjectId,
-  isMetalLBResource,
-  toKubernetesObjectKey,
-  metallbGroup,
-} from "../../admin/manifests/objects.ts"
+import { getKubernetesObjectId, isMetalLBResource, toKubernetesObjectKey } from "../../admin/manifests/objects.ts"
 import type { Manifest } from "../../admin/manifests/parse.ts"
 import { loadManifests } from "../../admin/manifests/sources.ts"
 import { printError, print } from "../../common/output.ts"
@@ -72,8 +68,8 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     for (const finding of whole.findings) printError(describeFinding(finding))
     throw new UserError(
       filename.length === 0
-        ? `the cluster has no ${metallbGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
-        : `no ${metallbGroup} resource in ${filename.join(", ")}${describeKinds(parsed.manifests)}: nothing was checked`,
+        ? `the cluster has no ${metallbApiGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
+        : `no ${metallbApiGroup} resource in ${filename.join(", ")}${describeKinds(parsed.manifests)}: nothing was checked`,
     )
   }
   if (isStructuredOutput(output)) printJsonOrYaml(output, whole)

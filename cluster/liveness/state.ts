@@ -190,7 +190,7 @@ export type LivenessEvent =
       readonly kind: "conflict"
       readonly ip: Ip
       readonly mac: string
-      readonly answer: "defended" | "waited" | "ceased"
+      readonly answer: "defended" | "ceased"
     }
   /**
    * This node has stopped answering for an address, because the newly elected node has announced it or the hand-over timed
