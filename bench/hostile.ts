@@ -27,7 +27,7 @@ const what: Readonly<Record<string, string>> = {
   dead: "20 datagrams a second: every speaker is dead for ever",
   array: "16 connections with an endless array in small pieces",
   names: "5,000 made-up members a second",
-  claims: "2,000 forged neighbour advertisements a second for a service address",
+  claims: "2,000 forged neighbor advertisements a second for a service address",
   idle: "600 idle connections to the health port",
   bodies: "200 unfinished bodies of 16 MiB to the webhook port",
 }

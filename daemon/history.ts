@@ -31,7 +31,7 @@ export interface DaemonEventHistory {
   readonly handler: HttpHandler
   readonly exportMetrics: (exporter: MetricsExporter) => Promise<void>
   /** Records the crash of an actor. */
-  readonly recordCrash: (actor: string, reasons: string) => void
+  readonly recordCrash: (actor: string, reason: string) => void
   /** Adds a shutdown entry to the history. Call it just before the actors stop. */
   readonly recordShutdown: () => Promise<void>
 }
@@ -95,8 +95,8 @@ export function startEventHistory(
       const counts = await queryActor(system, historyActorRef, createRequest)
       if (counts !== undefined) exportEventHistoryMetrics(exporter, counts)
     },
-    recordCrash(actor, reasons) {
-      const entry = { atMs: Date.now(), type: "actor-crashed", actor, reasons } as const
+    recordCrash(actor, reason) {
+      const entry = { atMs: Date.now(), type: "actor-crashed", actor, reason } as const
       system.send(historyActorRef, { kind: "entry", entry })
     },
     async recordShutdown() {

@@ -49,9 +49,9 @@ export interface ProbeError {
 /**
  * The kinds of probe errors. `not-applicable`: the probe does not apply to this Service or node. `not-known`: an input
  * is missing. `not-permitted`: the kernel denied access. `failed`: an internal error or timeout. `no-route`,
- * `no-neighbour`: there is no route to the target, or the next hop does not answer ARP or NDP.
+ * `no-neighbor`: there is no route to the target, or the next hop does not answer ARP or NDP.
  */
-export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbour"
+export type ProbeErrorReason = "not-applicable" | "not-known" | "not-permitted" | "failed" | "no-route" | "no-neighbor"
 
 /** Maps the name of each diagnostic probe to the type of the data that it collects. */
 export interface ProbeObservationsByName {
@@ -82,7 +82,7 @@ export interface InterfacesObservation {
   /** The interfaces that can announce, that the request names, or that are in the subnet of a Service address. */
   readonly interfaces: readonly ObservedInterface[]
   /** The neighbor entries on these interfaces. At most 1,000 are listed. */
-  readonly neighbours: readonly ObservedNeighbor[]
+  readonly neighbors: readonly ObservedNeighbor[]
 }
 
 /** The state and settings of one network interface of a node. */

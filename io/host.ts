@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { errno, addressFamily, netlinkMessageType } from "./linux.ts"
-import { listNeighbours, type KernelNeighbour } from "./neighbours.ts"
+import { listNeighbors, type KernelNeighbor } from "./neighbors.ts"
 import { queryNetlink, dumpNetlink, enableNetlinkStrictChecking, withNetlinkSocket } from "./netlink-socket.ts"
 import {
   encodeInboundPacketRouteLookup,
@@ -23,7 +23,7 @@ export interface InterfaceSysctls {
 /** Reads the node's network configuration. Its methods are documented at `ActorEnvironment.host` in `supervision/environment.ts`. */
 export interface HostNetworkReader {
   settings(interfaceName: string): SyscallResult<InterfaceSysctls>
-  neighbours(limit: number): SyscallResult<readonly KernelNeighbour[]>
+  neighbors(limit: number): SyscallResult<readonly KernelNeighbor[]>
   listRoutes(limit: number): SyscallResult<readonly UnicastRoute[]>
   accepts(from: string, to: string, interfaceIndex: number): SyscallResult<boolean>
   reach(address: string, vrf?: string): SyscallResult<RouteLookupResult>
@@ -49,7 +49,7 @@ export const hostNetworkReader: HostNetworkReader = {
       return { ok: false, error: { code, message } }
     }
   },
-  neighbours: (limit) => listNeighbours(undefined, limit),
+  neighbors: (limit) => listNeighbors(undefined, limit),
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes: (limit) =>
     withNetlinkSocket((fd) => {

@@ -77,8 +77,8 @@ export const netlinkMessageType = {
   newRoute: 24,
   delRoute: 25,
   getRoute: 26,
-  newNeighbour: 28,
-  getNeighbour: 30,
+  newNeighbor: 28,
+  getNeighbor: 30,
   newRule: 32,
   delRule: 33,
   getRule: 34,
@@ -105,9 +105,9 @@ export const routingRuleAttribute = {
   protocol: 21,
 } as const
 export const routingRuleAction = { toTable: 1 } as const
-export const neighbourAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
-export const neighbourFlag = { router: 0x80 } as const
-export const neighbourState = {
+export const neighborAttribute = { destination: 1, linkLayerAddress: 2, cacheInfo: 3 } as const
+export const neighborFlag = { router: 0x80 } as const
+export const neighborState = {
   incomplete: 1,
   reachable: 2,
   stale: 4,

@@ -144,8 +144,8 @@ const buildInterfaceFilter = (interfaceIndex: number): readonly BpfInstruction[]
 const filters = {
   arp: arpRequests,
   "arp-claim": arpClaims,
-  "neighbour-solicitation": buildNdpFilter(135),
-  "neighbour-advertisement": buildNdpFilter(136),
+  "neighbor-solicitation": buildNdpFilter(135),
+  "neighbor-advertisement": buildNdpFilter(136),
   // Heartbeats need no filtering, because the socket is bound to their EtherType.
   heartbeat: [accept],
   bfd,

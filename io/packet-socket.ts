@@ -175,8 +175,8 @@ function setReceiveMode(fd: number, { interfaceIndex, receive }: PacketSocketFil
 const etherTypeByFrames = {
   arp: etherType.arp,
   "arp-claim": etherType.arp,
-  "neighbour-solicitation": etherType.ipv6,
-  "neighbour-advertisement": etherType.ipv6,
+  "neighbor-solicitation": etherType.ipv6,
+  "neighbor-advertisement": etherType.ipv6,
   heartbeat: etherType.heartbeat,
   bfd: etherType.ipv4,
   connection: etherType.ipv4,

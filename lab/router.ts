@@ -31,7 +31,7 @@ export function prepareBirdRouterCommand(lab: LabLayout, bfdMs?: number): Superv
 
 function renderBirdConfig(lab: LabLayout, bfdMs: number | undefined): string {
   const bfd = bfdMs === undefined ? [] : [`protocol bfd { interface "*" { interval ${bfdMs} ms; multiplier 3; }; }`]
-  const neighbours = lab.nodes.map(
+  const neighbors = lab.nodes.map(
     (node) => `protocol bgp ${node.name.replace("-", "")} {
   local ${lab.router.address} as ${labRouterAsn};
   neighbor ${node.address} as ${labNodeAsn};
@@ -49,7 +49,7 @@ debug protocols { states, routes, events };
 protocol device { scan time 5; }
 protocol kernel kernel4 { ipv4 { import none; export all; }; merge paths on; }
 protocol kernel kernel6 { ipv6 { import none; export all; }; merge paths on; }
-${[...bfd, ...neighbours].join("\n")}
+${[...bfd, ...neighbors].join("\n")}
 `
 }
 

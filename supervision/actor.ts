@@ -3,7 +3,7 @@ import type { ActorEnvironment } from "./environment.ts"
 import type { Result } from "../common/result.ts"
 
 /**
- * The behaviour of an actor: three functions over its own state. `receive` returns the next state; while a promise it
+ * The behavior of an actor: three functions over its own state. `receive` returns the next state; while a promise it
  * returned is pending, no other message of this actor is handled. A throw or rejection is a crash: the actor stops, and
  * its parent's supervision decides what follows. A restarted actor begins from `start`.
  */

@@ -251,8 +251,8 @@ export interface PacketFilter {
   readonly frames:
     | "arp"
     | "arp-claim"
-    | "neighbour-solicitation"
-    | "neighbour-advertisement"
+    | "neighbor-solicitation"
+    | "neighbor-advertisement"
     | "heartbeat"
     | "bfd"
     | "connection"
@@ -358,7 +358,7 @@ export interface HostNetworkReader {
     readonly proxyArp: boolean
   }>
   /** Lists entries of the ARP and NDP tables. */
-  neighbours(limit: number): Outcome<readonly NeighborTableEntry[]>
+  neighbors(limit: number): Outcome<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
   /**

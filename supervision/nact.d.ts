@@ -21,7 +21,7 @@ declare module "nact/lib/actor.js" {
     stop(): void
   }
   export class Actor implements Parent, Target {
-    constructor(parent: Parent, name: string, system: System, behaviour: unknown, properties: object)
+    constructor(parent: Parent, name: string, system: System, behavior: unknown, properties: object)
     readonly name: string
     readonly path: object
     readonly system: System

@@ -81,7 +81,7 @@ async function probe(
   const isIpv4 = getIpFamily(address) === "ipv4"
   let result: AddressProbeResult = { kind: "free" }
   const socket = packets.open(
-    { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbour-advertisement" },
+    { interfaceIndex: link.index, frames: isIpv4 ? "arp-claim" : "neighbor-advertisement" },
     {
       frame(bytes) {
         const claim = isIpv4 ? decodeArpIpMacBinding(bytes) : decodeNdpIpMacBinding(bytes)

@@ -21,8 +21,8 @@ export function cacheExhaustedPools(
   if (mayHaveReleasedAddress) return
   const { exhausted } = state.directory
   const found = reasons.flatMap((reason) => {
-    if (reason.kind !== "pool-skipped" || reason.reasons === "auto-assign-off") return []
-    const { pool, reasons: refusal } = reason
+    if (reason.kind !== "pool-skipped" || reason.cause === "auto-assign-off") return []
+    const { pool, cause: refusal } = reason
     return refusal.kind === "pool-exhausted" && refusal.free.length === 0 && !exhausted.has(pool) ? [pool] : []
   })
   if (found.length > 0) state.directory = { ...state.directory, exhausted: new Set([...exhausted, ...found]) }

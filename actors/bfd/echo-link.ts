@@ -18,7 +18,7 @@ export class BfdEchoSender {
   lost = false
   readonly #ownMac: Uint8Array
   readonly #socket: PacketSocket
-  #neighbourMac: Uint8Array | undefined
+  #neighborMac: Uint8Array | undefined
 
   private constructor(place: BfdEchoSenderConfig, ownMac: Uint8Array, socket: PacketSocket) {
     this.place = place
@@ -55,8 +55,8 @@ export class BfdEchoSender {
   /** Sends one Echo packet. Returns false if the neighbor's MAC is not known yet or the link is down. */
   send(sequence: number): boolean {
     const { own, sourcePort, discriminator } = this.place
-    if (this.#neighbourMac === undefined || this.lost) return false
-    const path = { ownMac: this.#ownMac, neighbourMac: this.#neighbourMac, own, sourcePort }
+    if (this.#neighborMac === undefined || this.lost) return false
+    const path = { ownMac: this.#ownMac, neighborMac: this.#neighborMac, own, sourcePort }
     return this.#socket.send(encodeBfdEchoFrame(path, { discriminator, sequence })).ok
   }
 
@@ -66,7 +66,7 @@ export class BfdEchoSender {
 
   private onFrame(bytes: Uint8Array, returned: (sequence: number) => void): void {
     const frame = decodeBfdFrame(bytes)
-    if (frame?.kind === "control" && frame.from === this.place.peer) this.#neighbourMac = frame.mac
+    if (frame?.kind === "control" && frame.from === this.place.peer) this.#neighborMac = frame.mac
     if (frame?.kind !== "echo" || frame.discriminator !== this.place.discriminator) return
     if (frame.address === this.place.own) returned(frame.sequence)
   }

@@ -81,7 +81,7 @@ function getEchoState({ settings, echo }: BfdSession): BfdSessionReport["echo"] 
 export function describeBfdState({ state, diagnostic: code, remote, settings }: BfdSession): string {
   if (state === "admin-down" || state === "up") return describeBfdDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
-  if (code === bfdDiagnostics.neighbourSignaledDown && remote !== undefined) {
+  if (code === bfdDiagnostics.neighborSignaledDown && remote !== undefined) {
     return `${describeBfdDiagnostic(code)}, its diagnostic: ${describeBfdDiagnostic(remote.diagnostic)}`
   }
   if (code !== bfdDiagnostics.none) return describeBfdDiagnostic(code)

@@ -5,7 +5,7 @@ import type { Actor, Context } from "../../supervision/actor.ts"
 import type { ActorRef } from "../../supervision/reference.ts"
 import type { FrrConfiguration } from "../../protocols/frr/configuration.ts"
 import type { BgpCommand, BgpReport, DesiredBgpPeer, AdvertisedRoutesReport } from "../session/messages.ts"
-import { findRemovedFrrRouters, buildFrrConfiguration } from "./neighbours.ts"
+import { findRemovedFrrRouters, buildFrrConfiguration } from "./neighbors.ts"
 import {
   listRoutesAnnouncedByFrr,
   type FrrSessionHistories,

@@ -14,7 +14,7 @@ export function buildAllocationHistoryEntry({
 }: Omit<AllocationDecidedMessage, "kind" | "inputs">): HistoryEntry | undefined {
   const { state, ingress, condition } = decision
   const text = condition && [condition.message, ...describeAddressReuseAndConflicts(reasons)].join("; ")
-  const common = { atMs, service, reasons: text, overwrittenBy }
+  const common = { atMs, service, reason: text, overwrittenBy }
   if (ingress.length > 0) {
     const type = ingress.join() === before.join() ? "address-kept" : "address-assigned"
     return omitUndefined({ ...common, type, ips: ingress })

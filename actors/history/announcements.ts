@@ -40,7 +40,7 @@ export function buildAnnouncementHistoryEntry(
   { atMs, service, verdict, inputs }: Pick<AnnouncementChangedMessage, "atMs" | "service" | "verdict" | "inputs">,
 ): HistoryEntry | undefined {
   if (before?.join() === after?.join()) return undefined
-  const common = { atMs, service, protocol, reasons: describeAnnouncementReasons(verdict, protocol) }
+  const common = { atMs, service, protocol, reason: describeAnnouncementReasons(verdict, protocol) }
   if (after !== undefined) return { ...common, type: "announcement-started", ips: after }
   const { decision } = verdict
   const isLayer2 = protocol === "layer2" && decision.kind === "considered"

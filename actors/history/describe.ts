@@ -12,7 +12,7 @@ export const formatHistoryEntrySource = ({
  */
 export function describeHistoryEntry(entry: HistoryEntry): string {
   // Remove the leading "<addresses> from " of an allocation's reason, because `describeAction` already names the addresses.
-  const reason = entry.reasons?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
+  const reason = entry.reason?.replace(/^[\da-f.:, ]+ from (?=pool )/, "") ?? ""
   if (reason === "") return describeAction(entry)
   const isDetail = /^(pool |leader: |on \S+$)/.test(reason)
   return isDetail ? `${describeAction(entry)} (${reason})` : `${describeAction(entry)}: ${reason}`

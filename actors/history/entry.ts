@@ -6,7 +6,7 @@ export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
   /** A text that explains why the recorded event happened. */
-  readonly reasons?: string
+  readonly reason?: string
 } & (
   | AddressEntry
   | AnnouncementEntry

@@ -111,14 +111,14 @@ const entriesActor: Actor<HistoryConfig, EntriesState, Message> = {
       }
       case "service-deleted": {
         const { atMs, service, ips } = message
-        const reasons = "the Service was deleted or changed its load-balancer class"
-        const entry = { atMs, type: "address-released", service, ips, reasons } as const
+        const reason = "the Service was deleted or changed its load-balancer class"
+        const entry = { atMs, type: "address-released", service, ips, reason } as const
         return write(state, [createInputDeletionRecord(atMs, `service ${service}`), entry], context)
       }
       case "configuration-checked": {
         const { atMs, condition } = message
         const type = condition.status === "True" ? "configuration-adopted" : "configuration-refused"
-        return write(state, [{ atMs, type, reasons: condition.message }], context)
+        return write(state, [{ atMs, type, reason: condition.message }], context)
       }
       case "announcement-changed": {
         const { atMs, service, inputs } = message
@@ -170,9 +170,9 @@ function write(
 }
 
 const truncateReason = (entry: HistoryEntry | RecordedDecisionInput): HistoryEntry | RecordedDecisionInput =>
-  entry.type === "fact" || entry.reasons === undefined
+  entry.type === "fact" || entry.reason === undefined
     ? entry
-    : { ...entry, reasons: truncateText(entry.reasons, maxReasonLength) }
+    : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
 
 /**
  * Appends lines to the history file, or rotates it if it is full. A new file starts with the entries that describe current state.

@@ -14,23 +14,23 @@ export function buildLayer2HistoryEntry({
       const { ip, from, cause, reasons } = event
       const evidence = reasons.join("; ")
       const reason = `${describeNodeFailureCause(cause)}${evidence === "" ? "" : `: ${evidence}`}`
-      return { atMs, type: "taken-over", ips: [ip], from, reasons: `on ${name}, ${reason}` }
+      return { atMs, type: "taken-over", ips: [ip], from, reason: `on ${name}, ${reason}` }
     }
     case "yielded":
-      return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reasons: `on ${name}` }
+      return { atMs, type: "handed-back", ips: [event.ip], to: event.to, reason: `on ${name}` }
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const observation =
         mac === undefined ? "no takeover was observed" : `${to ?? "the new leader"} announced it from ${mac}`
-      const reasons = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
-      return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reasons })
+      const reason = `on ${name}, ${observation} after ${Math.round(afterMs)} ms`
+      return omitUndefined({ atMs, type: "handed-over", ips: [ip], to, reason })
     }
     case "conflict": {
       const { ip, mac, answer } = event
-      return { atMs, type: "conflict", ips: [ip], mac, reasons: `on ${name}, ${conflictActions[answer]}` }
+      return { atMs, type: "conflict", ips: [ip], mac, reason: `on ${name}, ${conflictActions[answer]}` }
     }
     case "split-brain":
-      return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reasons: `on ${name}` }
+      return { atMs, type: "split-brain", ips: [event.ip], node: event.node, reason: `on ${name}` }
     case "contested":
     case "paused":
       return undefined

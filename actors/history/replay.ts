@@ -47,7 +47,7 @@ export interface DecisionReplayDifference {
 /** The result of replaying a decision if this version of Troupe would not change the address or the announcement. */
 interface Unchanged {
   readonly type: "unchanged"
-  readonly reasons?: string
+  readonly reason?: string
 }
 
 /** A history entry that records an allocation or announcement decision. Only such entries can be replayed. */
@@ -82,7 +82,7 @@ export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecis
  */
 const isSame = (was: Decision, now: DecisionReplayDifference["now"]): boolean =>
   "type" in now &&
-  isDeepStrictEqual({ ...was, reasons: "", overwrittenBy: "" }, { ...now, reasons: "", overwrittenBy: "" })
+  isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
 
 function replayAnnouncement(
   entry: Extract<Decision, { readonly protocol: AnnouncementProtocol }>,
@@ -100,7 +100,7 @@ function replayAnnouncement(
   return (
     buildAnnouncementHistoryEntry(change, { atMs, service: key, verdict, inputs }) ?? {
       type: "unchanged",
-      reasons: describeAnnouncementReasons(verdict, protocol),
+      reason: describeAnnouncementReasons(verdict, protocol),
     }
   )
 }

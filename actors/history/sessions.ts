@@ -16,14 +16,14 @@ export function buildBgpSessionHistoryEntries(
     const [wasUp, isUp] = [earlier?.state === "established", state === "established"]
     // The session may have flapped between the two reports.
     const wasLost = wasUp && (!isUp || earlier?.sinceMs !== sinceMs)
-    if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reasons: lastError })
+    if (wasLost) entries.push({ peer, address, atMs: sinceMs, type: "session-down", reason: lastError })
     if (isUp && (!wasUp || wasLost)) entries.push({ peer, address, atMs: sinceMs, type: "session-up" })
     if (isUp && prefixesSent !== (wasLost ? 0 : (earlier?.prefixesSent ?? 0)))
       entries.push({ peer, address, atMs, type: "routes-sent", routes: prefixesSent })
   }
-  const reasons = "the BGPPeer no longer applies to this node"
+  const reason = "the BGPPeer no longer applies to this node"
   for (const { name: peer, address, state } of known.values())
-    if (state === "established") entries.push({ peer, address, atMs, type: "session-down", reasons })
+    if (state === "established") entries.push({ peer, address, atMs, type: "session-down", reason })
   return entries
 }
 
@@ -36,6 +36,6 @@ export function buildBfdHistoryEntries(
   return now.flatMap(({ key, state, peer: address, sinceMs: atMs, diagnostic }): HistoryEntry[] => {
     const isUp = state === "up"
     if (isUp === (wasUp.get(key) ?? false)) return []
-    return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reasons: diagnostic }]
+    return [isUp ? { atMs, type: "path-up", address } : { atMs, type: "path-down", address, reason: diagnostic }]
   })
 }

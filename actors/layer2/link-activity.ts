@@ -16,7 +16,7 @@ export class LinkActivityTracker {
    * The last two hosts that sent an ARP or NDP request. This node tests its own link by sending requests to them. Two are kept
    * because one of them may be the failed node.
    */
-  neighbours: readonly Ip[] = []
+  neighbors: readonly Ip[] = []
   #sampledMs = -Infinity
 
   onRequest(protocol: "arp" | "ndp", frame: Uint8Array, nowMs: number): void {
@@ -25,7 +25,7 @@ export class LinkActivityTracker {
     this.#sampledMs = nowMs
     const ip = ipFromBytes(frame.subarray(senderRange[protocol][0], senderRange[protocol][1]))
     const isAnnouncement = protocol === "arp" && ip === ipFromBytes(frame.subarray(38, 42))
-    if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbours[0]) return
-    this.neighbours = [ip, ...this.neighbours.slice(0, 1)]
+    if (ip === undefined || isAnnouncement || ip === "0.0.0.0" || ip === "::" || ip === this.neighbors[0]) return
+    this.neighbors = [ip, ...this.neighbors.slice(0, 1)]
   }
 }

@@ -35,7 +35,7 @@ const protocols = {
   },
   ndp: {
     label: "NDP",
-    frames: "neighbour-solicitation",
+    frames: "neighbor-solicitation",
     respond: respondToNdp,
     announcement: (mac: Uint8Array, ip: Ip) => [buildUnsolicitedAdvertisementFrame(mac, ip)],
     ignoreOp: "ndpRequestIgnore",

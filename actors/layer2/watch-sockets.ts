@@ -52,8 +52,8 @@ export class FailureDetectionSockets {
     }
     open("heartbeat", (bytes) => handlers.onHeartbeat(bytes))
     if (arp) open("arp-claim", (bytes) => onClaim(decodeArpIpMacBinding(bytes)))
-    if (ndp) open("neighbour-advertisement", (bytes) => onClaim(decodeNdpIpMacBinding(bytes)))
-    this.#sockets.get("neighbour-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
+    if (ndp) open("neighbor-advertisement", (bytes) => onClaim(decodeNdpIpMacBinding(bytes)))
+    this.#sockets.get("neighbor-advertisement")?.joinGroup(toMulticastMac(allNodesMulticast))
   }
 
   /** Sends a heartbeat frame. A frame that cannot be sent counts as lost. */
@@ -67,7 +67,7 @@ export class FailureDetectionSockets {
     const senderIp = this.#selectSource(target)
     if (getIpFamily(target) === "ipv4")
       return this.#sockets.get("arp-claim")?.send(buildArpRequestFrame({ ...request, senderIp })).ok === true
-    const socket = this.#sockets.get("neighbour-advertisement")
+    const socket = this.#sockets.get("neighbor-advertisement")
     return senderIp !== undefined && socket?.send(buildNeighborSolicitationFrame({ ...request, senderIp })).ok === true
   }
 

@@ -218,7 +218,7 @@ class Watch implements SegmentLivenessEnvironment {
   }
 
   testLink(nodeAddress: Ip): void {
-    for (const ip of new Set([...this.#config.activity.neighbours, nodeAddress])) this.resolve(ip, undefined)
+    for (const ip of new Set([...this.#config.activity.neighbors, nodeAddress])) this.resolve(ip, undefined)
   }
 
   receivedMs(): number {

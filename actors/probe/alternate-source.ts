@@ -27,9 +27,9 @@ export async function findAddressPairWithoutBgpNeighbor(
   if (second !== undefined) return { source: second, destination: peer }
   const own = findSourceAddress(link, anyLinkLocal)
   if (own === undefined || own === source || gateway !== undefined) return undefined
-  const neighbours = host.neighbours(maxNeighborEntriesToRead)
-  const known = neighbours.ok
-    ? neighbours.value.find(
+  const neighbors = host.neighbors(maxNeighborEntriesToRead)
+  const known = neighbors.ok
+    ? neighbors.value.find(
         (entry) =>
           entry.interfaceIndex === link.index && areBytesEqual(entry.mac, mac) && isIpv6LinkLocal(entry.address),
       )

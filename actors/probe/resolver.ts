@@ -85,7 +85,7 @@ export function openNeighborResolver(
   const [frames, decode] =
     family === "ipv4"
       ? (["arp-claim", decodeArpIpMacBinding] as const)
-      : (["neighbour-advertisement", decodeNdpIpMacBinding] as const)
+      : (["neighbor-advertisement", decodeNdpIpMacBinding] as const)
   const opened = environment.packets.open(
     { interfaceIndex: link.index, frames },
     {
@@ -110,7 +110,7 @@ export function openNeighborResolver(
 const resolveTimeoutMs = 200
 
 /**
- * Resolves a neighbour's MAC with at most two requests. Returns undefined if it does not reply.
+ * Resolves a neighbor's MAC with at most two requests. Returns undefined if it does not reply.
  * @throws {Error} if no request can be sent.
  */
 export async function resolveMac(

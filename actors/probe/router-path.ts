@@ -46,15 +46,15 @@ export async function resolveNextHopMac(
   context: ProbeContext,
 ): Promise<ProbeResult<Uint8Array>> {
   const near = gateway ?? peer
-  const neighbours = context.host.neighbours(maxNeighborEntriesToRead)
-  const cached = (neighbours.ok ? neighbours.value : []).find(
+  const neighbors = context.host.neighbors(maxNeighborEntriesToRead)
+  const cached = (neighbors.ok ? neighbors.value : []).find(
     ({ address, interfaceIndex, mac }) => address === near && interfaceIndex === link.index && mac.length === 6,
   )
   if (cached !== undefined) return toProbeSuccess(cached.mac)
   const found = await resolveMac(link, near, context)
   const mac = found === undefined ? undefined : parseMac(found)
   return mac === undefined
-    ? toProbeFailure("no-neighbour", `${near} does not answer ARP or NDP on ${link.name}`)
+    ? toProbeFailure("no-neighbor", `${near} does not answer ARP or NDP on ${link.name}`)
     : toProbeSuccess(mac)
 }
 

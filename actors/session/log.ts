@@ -43,10 +43,10 @@ export function logUnadvertisableRoutes(
   before: readonly UnadvertisableRoute[],
   now: readonly UnadvertisableRoute[],
 ): void {
-  const known = new Set(before.map(({ prefix, reasons }) => `${prefix} ${reasons}`))
-  const fresh = now.filter(({ prefix, reasons }) => !known.has(`${prefix} ${reasons}`))
-  for (const { prefix, reasons } of fresh.slice(0, maxLoggedRefusals)) {
-    log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), prefix, error: reasons })
+  const known = new Set(before.map(({ prefix, reason }) => `${prefix} ${reason}`))
+  const fresh = now.filter(({ prefix, reason }) => !known.has(`${prefix} ${reason}`))
+  for (const { prefix, reason } of fresh.slice(0, maxLoggedRefusals)) {
+    log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), prefix, error: reason })
   }
   if (fresh.length > maxLoggedRefusals) {
     const error = `${fresh.length - maxLoggedRefusals} more prefixes cannot be announced`

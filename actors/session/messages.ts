@@ -223,7 +223,7 @@ export interface AdvertisedRoutesReport {
   readonly nextHops: Partial<Readonly<Record<IpFamily, string>>>
   readonly groups: readonly SentRouteGroup[]
   /** Prefixes that cannot be advertised to this peer, with the reason. */
-  readonly refused: readonly { readonly prefix: string; readonly reasons: string }[]
+  readonly refused: readonly { readonly prefix: string; readonly reason: string }[]
 }
 
 export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {

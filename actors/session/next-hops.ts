@@ -43,7 +43,7 @@ const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "I
 function selectNextHop(family: IpFamily, facts: Facts): NextHop {
   if (!facts.families.includes(family)) return { kind: "unwanted" }
   if (!facts.negotiated.families.includes(family)) {
-    return { kind: "unreachable", reasons: `the peer does not support ${familyNames[family]} unicast` }
+    return { kind: "unreachable", reason: `the peer does not support ${familyNames[family]} unicast` }
   }
   return family === "ipv4" ? selectIpv4NextHop(facts) : selectIpv6NextHop(facts)
 }
@@ -55,9 +55,9 @@ function selectIpv4NextHop(facts: Facts): NextHop {
   const own = listAddresses(facts).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
   if (negotiated.extendedNextHop) return selectIpv6NextHop(facts)
-  const reasons =
+  const reason =
     "the interface has no IPv4 address for the next hop, and the peer does not accept an IPv6 next hop (RFC 8950)"
-  return own === undefined ? { kind: "unreachable", reasons } : { kind: "reachable", nextHop: own }
+  return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
 }
 
 function selectIpv6NextHop(facts: Facts): NextHop {
@@ -68,7 +68,7 @@ function selectIpv6NextHop(facts: Facts): NextHop {
   if (global === undefined) {
     // Without a global address, use the link-local address as both the global and the link-local next hop, as FRR does.
     if (isLinkLocal(local)) return { kind: "reachable", nextHop: local, linkLocal: local }
-    return { kind: "unreachable", reasons: "the interface has no global IPv6 address to use as the next hop" }
+    return { kind: "unreachable", reason: "the interface has no global IPv6 address to use as the next hop" }
   }
   return link !== undefined && isOnLink(local, peer)
     ? { kind: "reachable", nextHop: global, linkLocal: link }

@@ -18,7 +18,7 @@ export function buildAdvertisedRoutesReport(
 ): AdvertisedRoutesReport {
   if (desired === undefined) return emptyRoutesReport
   const families = listBgpSessionIpFamilies(desired.session)
-  const refused = new Map(ribOut?.refused.map(({ prefix, reasons }) => [prefix, reasons]))
+  const refused = new Map(ribOut?.refused.map(({ prefix, reason }) => [prefix, reason]))
   const getFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
   const isSkipped = (prefix: string): boolean => refused.has(prefix) || !families.includes(getFamily(prefix))
   const hops = Object.entries(ribOut?.context.nextHops ?? {})

@@ -20,7 +20,7 @@ export function indexDisruptionsFromHistory(
 }
 
 function classify(entry: HistoryEntry, node: string): readonly (readonly [string, Omit<ServiceDisruption, "agoMs">])[] {
-  const reason = entry.reasons ?? ""
+  const reason = entry.reason ?? ""
   if ("overwrittenBy" in entry)
     return [[entry.service, { kind: "overwritten", by: entry.overwrittenBy ?? "", reason: "" }]]
   if (entry.type === "session-down")

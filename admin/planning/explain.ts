@@ -226,7 +226,7 @@ function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, r
       const refusal = reasons.findLast((reason) => reason.kind === "not-assigned")
       if (requestedName !== "") return refusal === undefined ? "skipped" : describeAllocationReason(refusal)
       if (!pool.autoAssign)
-        return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, reasons: "auto-assign-off" })
+        return describeAllocationReason({ kind: "pool-skipped", pool: pool.name, cause: "auto-assign-off" })
       if (!tried.includes(pool)) return "skipped: its serviceAllocation matches no namespace"
       if (assigned?.method === "retained") return "skipped: the Service has a retained address"
       if (assigned !== undefined) return `skipped: pool ${assigned.pool} comes first`

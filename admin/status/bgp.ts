@@ -184,7 +184,7 @@ function describeRoutes({ groups, refused, nextHops }: AdvertisedRoutesReport): 
     for (const prefix of sent) lines.push(`      ${prefix}`)
     for (const prefix of waiting) lines.push(`      ${prefix}  not sent yet`)
   }
-  for (const { prefix, reasons } of refused) lines.push(`    ${prefix}  not sent: ${reasons}`)
+  for (const { prefix, reason } of refused) lines.push(`    ${prefix}  not sent: ${reason}`)
   if (groups.length === 0 && refused.length === 0) lines.push("    none")
   return lines
 }

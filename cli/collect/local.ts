@@ -9,7 +9,7 @@ const commands: readonly (readonly [file: string, program: string, ...args: read
   ["routes6.json", "ip", "-j", "-6", "route", "show", "table", "all"],
   ["rules.json", "ip", "-j", "-4", "rule", "show"],
   ["rules6.json", "ip", "-j", "-6", "rule", "show"],
-  ["neighbours.json", "ip", "-j", "-s", "neighbour", "show"],
+  ["neighbors.json", "ip", "-j", "-s", "neighbor", "show"],
   ["groups.txt", "ip", "maddress", "show"],
   ["tcp-sockets.txt", "ss", "-tanpi"],
   ["udp-sockets.txt", "ss", "-uanp"],

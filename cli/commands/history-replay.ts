@@ -72,7 +72,7 @@ const formatDifference = ({ by, was, now }: DecisionReplayDifference & { readonl
 ]
 
 function describeNow(now: DecisionReplayDifference["now"]): string {
-  if ("type" in now && now.type === "unchanged") return `changes nothing${now.reasons ? `: ${now.reasons}` : ""}`
+  if ("type" in now && now.type === "unchanged") return `changes nothing${now.reason ? `: ${now.reason}` : ""}`
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")

@@ -77,7 +77,7 @@ export interface SegmentLivenessEnvironment {
   /** Sends an ARP request or Neighbor Solicitation to `mac`, or to all hosts. Returns `limited` if the rate limit prevents it. */
   resolve(ip: Ip, mac: string | undefined): "sent" | "limited" | "failed"
   /**
-   * Tests this node's link with ARP or NDP requests for `nodeAddress` and recently seen neighbours. Any reply advances
+   * Tests this node's link with ARP or NDP requests for `nodeAddress` and recently seen neighbors. Any reply advances
    * `receivedMs`.
    */
   testLink(nodeAddress: Ip): void

@@ -49,7 +49,7 @@ export const nodeProbeTimeoutMs = 250
  * restarting, the other two can still confirm a failure.
  */
 const watchedNodes = 3
-/** The maximum number of nodes in a round of probes. This sample is enough to recognise a partition. */
+/** The maximum number of nodes in a round of probes. This sample is enough to recognize a partition. */
 const maxProbed = 32
 /** The delay between routine rounds of probes, for each node in the round. It limits a speaker to four probes per second. */
 const perNodeMs = 250

@@ -6,7 +6,7 @@ import { renderFrrConf } from "../../protocols/frr/text.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { Result } from "../../common/result.ts"
 import type { Log } from "../../supervision/actor.ts"
-import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
+import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbors.ts"
 import {
   readOptionalFile,
   type FrrReloaderPaths,
@@ -197,8 +197,8 @@ const listUnknownSessions = (
   reason: string,
 ): ReadonlyMap<string, FrrSessionStatus> =>
   new Map(
-    desired?.routers.flatMap(({ vrf, neighbours }) =>
-      neighbours.map(({ at }) => [
+    desired?.routers.flatMap(({ vrf, neighbors }) =>
+      neighbors.map(({ at }) => [
         formatFrrNeighborId(at, vrf),
         { state: "idle", lastError: `cannot read the session state from FRR: ${reason}` } as const,
       ]),

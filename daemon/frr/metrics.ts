@@ -7,7 +7,7 @@ import { exportBfdMetrics, type BfdSessionCounters } from "../metrics/bfd.ts"
 import { exportBgpSessionMetrics } from "../metrics/bgp.ts"
 import type { MetricsExporter } from "../metrics/exporter.ts"
 import { type HttpHandler, textResponse } from "../http/serve.ts"
-import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbours.ts"
+import { showBgpNeighborsCommand, parseFrrNeighbors } from "./neighbors.ts"
 import type { FrrDaemon } from "./vty.ts"
 
 /** Runs a VTY command on an FRR daemon, and returns its output. */
@@ -24,14 +24,14 @@ export async function exportFrrMetrics(exporter: MetricsExporter, query: FrrComm
     log.error(`failed to fetch ${description} from FRR`, { error: response.error })
     return ""
   }
-  const [neighbours, paths, counters] = await Promise.all([
+  const [neighbors, paths, counters] = await Promise.all([
     fetchOutput("bgpd", showBgpNeighborsCommand, "BGP neighbors"),
     fetchOutput("bfdd", "show bfd peers json", "BFD peers"),
     fetchOutput("bfdd", "show bfd peers counters json", "BFD peers counters"),
   ])
   exportBgpSessionMetrics(
     exporter,
-    parseFrrNeighbors(neighbours).map(({ at, vrf, port = defaultPort, session }) => {
+    parseFrrNeighbors(neighbors).map(({ at, vrf, port = defaultPort, session }) => {
       const { state, prefixesSent = 0, messages } = session
       return omitUndefined({
         address: at,

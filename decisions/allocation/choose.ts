@@ -155,7 +155,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
           return ok({ addresses: response.value, pool, method: tier === pinned ? "pinned" : "automatic" })
-        reasons.push({ kind: "pool-skipped", pool, reasons: response.error })
+        reasons.push({ kind: "pool-skipped", pool, cause: response.error })
         const [addresses] = listLastResortAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })

@@ -14,9 +14,9 @@ export function checkPoolAccess({ name, allocation }: Pool, service: ServiceIden
   if (allocation === undefined) return undefined
   const { namespaces, serviceSelectors } = allocation
   if (namespaces.size > 0 && !namespaces.has(service.namespace))
-    return { kind: "pool-incompatible", pool: name, reasons: "namespace", allocation }
+    return { kind: "pool-incompatible", pool: name, cause: "namespace", allocation }
   if (serviceSelectors.length > 0 && !matchesAnySelector(serviceSelectors, service.labels))
-    return { kind: "pool-incompatible", pool: name, reasons: "labels", allocation }
+    return { kind: "pool-incompatible", pool: name, cause: "labels", allocation }
   return undefined
 }
 
@@ -33,9 +33,9 @@ export interface CandidatePools {
 export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pools): CandidatePools {
   const skipped: AllocationReason[] = []
   const usable = [...pools.values()].filter((pool) => {
-    const reasons = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
-    if (reasons !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, reasons })
-    return reasons === undefined
+    const cause = pool.autoAssign ? checkPoolAccess(pool, service) : "auto-assign-off"
+    if (cause !== undefined) skipped.push({ kind: "pool-skipped", pool: pool.name, cause })
+    return cause === undefined
   })
   return {
     pinned: usable

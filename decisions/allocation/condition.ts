@@ -168,12 +168,12 @@ function describeSkippedPools(
   const lacking = new Map<string, Set<string>>()
   for (const reason of reasons) {
     if (reason.kind !== "pool-skipped") continue
-    const { pool: name, reasons: cause } = reason
+    const { pool: name, cause } = reason
     if (cause === "auto-assign-off") skipReasons.set(name, "autoAssign is false")
     else if (cause.kind === "pool-incompatible")
       skipReasons.set(
         name,
-        cause.reasons === "namespace" ? `not for namespace ${service.namespace}` : "not for its labels",
+        cause.cause === "namespace" ? `not for namespace ${service.namespace}` : "not for its labels",
       )
     else if (cause.kind === "pool-exhausted") {
       const families = lacking.get(name) ?? new Set<string>()

@@ -238,9 +238,9 @@ export class PoolAllocator {
     if (used === undefined) return undefined
     const others = used.sharers.filter(({ key }) => key !== terms.key)
     if (others.length === 0) return undefined // A Service that does not share the address may change its key and ports.
-    const reasons = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
-    if (reasons === "key" || used.backend !== terms.backend)
-      return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), reasons }
+    const cause = used.sharing === "" || used.sharing !== terms.sharing ? "key" : "pods"
+    if (cause === "key" || used.backend !== terms.backend)
+      return { kind: "sharing-conflict", service: terms.key, others: others.map(({ key }) => key).sort(), cause }
     for (const port of terms.ports) {
       const holder = others.find(({ ports }) => ports.includes(port))
       if (holder !== undefined) return { kind: "port-in-use", address, port, holder: holder.key }

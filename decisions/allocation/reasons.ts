@@ -13,18 +13,18 @@ export type AllocationRefusal =
   | {
       readonly kind: "pool-incompatible"
       readonly pool: string
-      readonly reasons: "namespace" | "labels"
+      readonly cause: "namespace" | "labels"
       readonly allocation: PoolServiceAllocation
     }
   /**
-   * The Service cannot share the address with `others`. `reasons` is `key` if the sharing keys differ or are missing,
+   * The Service cannot share the address with `others`. `cause` is `key` if the sharing keys differ or are missing,
    * and `pods` if the traffic policies or selectors differ.
    */
   | {
       readonly kind: "sharing-conflict"
       readonly service: ServiceKey
       readonly others: readonly ServiceKey[]
-      readonly reasons: "key" | "pods"
+      readonly cause: "key" | "pods"
     }
   | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
   /**
@@ -78,7 +78,7 @@ export type AllocationReason =
   | {
       readonly kind: "pool-skipped"
       readonly pool: string
-      readonly reasons: "auto-assign-off" | AllocationRefusal
+      readonly cause: "auto-assign-off" | AllocationRefusal
     }
   | {
       readonly kind: "assigned"
@@ -129,7 +129,7 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
     case "pool-incompatible":
       return `pool ${refusal.pool} not compatible for ip assignment: it is for ${describeAdmitted(refusal)}`
     case "sharing-conflict":
-      if (refusal.reasons === "pods")
+      if (refusal.cause === "pods")
         return `${quoteGoString(refusal.service)} can't share the address of ${refusal.others.join(",")}: the sharing keys are equal, but both need the same externalTrafficPolicy and, if it is Local, the same selector`
       return `can't change sharing key for ${quoteGoString(refusal.service)}, address also in use by ${refusal.others.join(",")}`
     case "port-in-use":
@@ -172,12 +172,12 @@ export function describeAllocationRefusal(refusal: AllocationRefusal): string {
 const maxListed = 5
 
 /** Describes the Services that a pool admits. Long lists are truncated. */
-function describeAdmitted({ reasons, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
+function describeAdmitted({ cause, allocation }: Extract<AllocationRefusal, { kind: "pool-incompatible" }>): string {
   const { namespaces, serviceSelectors } = allocation
-  const all = reasons === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
+  const all = cause === "namespace" ? [...namespaces].sort() : serviceSelectors.map(formatKubectlSelector)
   const more = all.length > maxListed ? ` and ${all.length - maxListed} more` : ""
-  const named = all.slice(0, maxListed).join(reasons === "namespace" ? ", " : " or ")
-  return `Services ${reasons === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
+  const named = all.slice(0, maxListed).join(cause === "namespace" ? ", " : " or ")
+  return `Services ${cause === "namespace" ? "in namespace" : "with the labels"} ${named}${more}`
 }
 
 /** Formats MetalLB's error for an exhausted pool. It names the missing IP family, unless the pool has no free address at all. */
@@ -214,9 +214,9 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "other-addresses-requested":
       return `requests ${reason.addresses.join(", ")}, but has ${reason.current.join(", ")}`
     case "pool-skipped":
-      return reason.reasons === "auto-assign-off"
+      return reason.cause === "auto-assign-off"
         ? `pool ${reason.pool} has autoAssign false`
-        : describeAllocationRefusal(reason.reasons)
+        : describeAllocationRefusal(reason.cause)
     case "assigned":
       return `gets ${reason.addresses.join(", ")} (pool ${reason.pool}, ${assignmentMethodDescriptions[reason.method]})`
     case "not-restored":

@@ -15,8 +15,8 @@ export const nodeJsArchitectureNames = { amd64: "x64", arm64: "arm64" }
 /** The directory of the bundle in the image. */
 const bundleDirectory = "app"
 const mainFile = `/${bundleDirectory}/main.mjs`
-/** The path in the image of the file with Troupe's licence and the licences of the bundled libraries. */
-export const imageLicencesFilePath = "usr/share/doc/troupe/copyright"
+/** The path in the image of the file with Troupe's license and the licenses of the bundled libraries. */
+export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
 
 /**
  * Limits V8's semi-spaces to 1 MB, which saves 6 MB in a speaker. A shebang line takes only one flag, and NODE_OPTIONS
@@ -116,14 +116,14 @@ export async function bundleTroupeProgram(project: string): Promise<ImageLayerFi
     },
     { path: `${bundleDirectory}/page.json`, content: Buffer.from(JSON.stringify(buildDashboardAssets())) },
     {
-      path: imageLicencesFilePath,
-      content: collectLicences(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
+      path: imageLicensesFilePath,
+      content: collectLicenses(project, [...inputs, "node_modules/preact/", "node_modules/htm/"]),
     },
   ]
 }
 
-/** Collects our licence and those of the bundled libraries. */
-function collectLicences(project: string, inputs: readonly string[]): Buffer {
+/** Collects our license and those of the bundled libraries. */
+function collectLicenses(project: string, inputs: readonly string[]): Buffer {
   const packages = new Set<string>()
   for (const input of inputs) {
     const found = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input)

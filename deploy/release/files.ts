@@ -4,7 +4,7 @@ import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { parse } from "yaml"
 import { type ImageLayerFile, buildLayerTar } from "../image/layer.ts"
-import { bundleTroupeProgram, imageLicencesFilePath } from "../image/program.ts"
+import { bundleTroupeProgram, imageLicensesFilePath } from "../image/program.ts"
 import { placeholderImageRepository } from "../image/repository.ts"
 
 interface Package {
@@ -93,7 +93,7 @@ export async function buildCliNpmPackage(project: string): Promise<Buffer> {
     })),
     ...(await bundleTroupeProgram(project)).map((file) => ({
       ...file,
-      path: `package/${file.path === imageLicencesFilePath ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
+      path: `package/${file.path === imageLicensesFilePath ? "THIRD-PARTY-LICENSES.txt" : file.path}`,
     })),
   ])
 }

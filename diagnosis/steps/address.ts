@@ -208,7 +208,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
     case "pool-incompatible":
       return {
         cause: "pool-for-others",
-        reason: `pool ${refusal.pool} is reserved for other ${refusal.reasons === "namespace" ? "namespaces" : "Services"}`,
+        reason: `pool ${refusal.pool} is reserved for other ${refusal.cause === "namespace" ? "namespaces" : "Services"}`,
         fix: [
           {
             text: "Request another pool, or allow this Service in the pool's serviceAllocation",
@@ -228,7 +228,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
         ],
       }
     case "sharing-conflict":
-      if (refusal.reasons === "pods")
+      if (refusal.cause === "pods")
         return {
           cause: "shared-address-other-pods",
           reason: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
@@ -319,12 +319,12 @@ function explainExhaustedPools(
 /** Explains why no pool assigned an address automatically. */
 function explainNoPool(input: DiagnosisInput, reasons: readonly AllocationReason[]): FailureCauseExplanation {
   const skipped = reasons.filter((reason) => reason.kind === "pool-skipped")
-  const full = skipped.flatMap(({ reasons }) =>
-    reasons !== "auto-assign-off" && reasons.kind === "pool-exhausted" ? [reasons] : [],
+  const full = skipped.flatMap(({ cause }) =>
+    cause !== "auto-assign-off" && cause.kind === "pool-exhausted" ? [cause] : [],
   )
   if (full.length > 0) return explainExhaustedPools(input, full)
   const { installNamespace, service } = input
-  const manual = skipped.flatMap(({ pool, reasons }) => (reasons === "auto-assign-off" ? [pool] : []))
+  const manual = skipped.flatMap(({ pool, cause }) => (cause === "auto-assign-off" ? [pool] : []))
   if (manual.length > 0)
     return {
       cause: "pool-not-automatic",

@@ -32,9 +32,9 @@ export function findAddressConflict(
 }
 
 function explainOtherHost(input: DiagnosisInput, address: string, mac: string): FailureCauseExplanation {
-  const neighbours = input.speakers.flatMap((node) => getProbeObservation(input, node, "interfaces")?.neighbours ?? [])
+  const neighbors = input.speakers.flatMap((node) => getProbeObservation(input, node, "interfaces")?.neighbors ?? [])
   const addresses = deduplicate(
-    neighbours.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
+    neighbors.flatMap((entry) => (entry.mac === mac && entry.address !== address ? entry.address : [])),
   )
   return {
     cause: "address-used-by-another-host",

@@ -160,7 +160,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
       `${address} accepts connections from ${node} without TCP MD5 or TCP-AO.`,
       password,
     )
-  if (plain !== "silent" && plain !== "no-neighbour") return undefined
+  if (plain !== "silent" && plain !== "no-neighbor") return undefined
   if (closed !== "refused" && closed !== "accepted" && other !== "accepted") {
     const down = {
       text: "The router or the link to it is down",

@@ -32,9 +32,9 @@ function collectSettings(spec: unknown): ReadonlyMap<string, string> {
   for (const router of asObjectArray(bgp["routers"])) {
     const vrf = asString(router["vrf"])
     subjects.set(`router ${vrf}`, JSON.stringify([router["asn"], asString(router["id"])]))
-    for (const neighbour of asObjectArray(router["neighbors"])) {
-      const { address, interface: device, toAdvertise: _, toReceive: __, ...settings } = neighbour
-      const name = `neighbour ${vrf} ${asString(address) || asString(device)}`
+    for (const neighbor of asObjectArray(router["neighbors"])) {
+      const { address, interface: device, toAdvertise: _, toReceive: __, ...settings } = neighbor
+      const name = `neighbor ${vrf} ${asString(address) || asString(device)}`
       subjects.set(name, serializeSettings(settings))
     }
   }

@@ -41,7 +41,7 @@ export function createSimulatedClient(
     },
     ipv6: {
       name: "NDP",
-      frames: "neighbour-advertisement",
+      frames: "neighbor-advertisement",
       source: host.address6,
       encode: buildNeighborSolicitationFrame,
       decode: decodeNdpIpMacBinding,

@@ -11,7 +11,7 @@ import { bfdPorts } from "./iana.ts"
 export interface BfdEchoAddresses {
   /** The 6-byte MAC address of this node. */
   readonly ownMac: Uint8Array
-  readonly neighbourMac: Uint8Array
+  readonly neighborMac: Uint8Array
   /** This node's IPv4 address. */
   readonly own: Ip
   readonly sourcePort: number
@@ -37,7 +37,7 @@ export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload)
   const bytes = new Uint8Array(frameLength)
   const view = new DataView(bytes.buffer)
   const own = ipToBytes(path.own)
-  bytes.set(path.neighbourMac, 0)
+  bytes.set(path.neighborMac, 0)
   bytes.set(path.ownMac, 6)
   view.setUint16(12, 0x0800)
   const ip = ethernetLength

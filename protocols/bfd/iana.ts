@@ -11,7 +11,7 @@ export const bfdDiagnostics = {
   none: 0,
   detectionTimeExpired: 1,
   echoFailed: 2,
-  neighbourSignaledDown: 3,
+  neighborSignaledDown: 3,
   administrativelyDown: 7,
 } as const
 

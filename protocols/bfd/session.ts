@@ -132,7 +132,7 @@ function onPacket(before: BfdSession, packet: BfdPacket, random: number): Step {
   const moved =
     to === undefined
       ? pace(session, random)
-      : changeState(session, to, to === "down" ? bfdDiagnostics.neighbourSignaledDown : bfdDiagnostics.none, random)
+      : changeState(session, to, to === "down" ? bfdDiagnostics.neighborSignaledDown : bfdDiagnostics.none, random)
   return chain(
     moved,
     restartDetectionTimer,

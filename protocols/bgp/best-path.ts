@@ -21,7 +21,7 @@ export function selectBestPaths(candidates: readonly BestPathCandidate[]): reado
   let remaining = filterLowest(candidates, ({ route }) => -route.localPref)
   remaining = filterLowest(remaining, ({ route }) => countAsPathLength(route.asPath))
   remaining = filterLowest(remaining, ({ route }) => originRank[route.origin])
-  remaining = [...Map.groupBy(remaining, getNeighbourAs).values()].flatMap((group) =>
+  remaining = [...Map.groupBy(remaining, getNeighborAs).values()].flatMap((group) =>
     filterLowest(group, ({ route }) => route.med),
   )
   remaining = filterLowest(remaining, ({ isExternal }) => (isExternal ? 0 : 1))
@@ -35,7 +35,7 @@ export function selectBestPaths(candidates: readonly BestPathCandidate[]): reado
 const originRank: Readonly<Record<BgpOrigin, number>> = { igp: 0, egp: 1, incomplete: 2 }
 
 /** Returns the leftmost AS, or undefined if the path does not start with an AS_SEQUENCE. */
-function getNeighbourAs({ route: { asPath } }: BestPathCandidate): number | undefined {
+function getNeighborAs({ route: { asPath } }: BestPathCandidate): number | undefined {
   const [first] = asPath.filter(({ type }) => type === "sequence" || type === "set")
   return first?.type === "sequence" ? first.asns[0] : undefined
 }

@@ -44,7 +44,7 @@ export interface OutgoingUpdateParameters extends AttributeEncodingOptions {
  */
 export type NextHop =
   | ({ readonly kind: "reachable" } & MultiprotocolNextHop)
-  | { readonly kind: "unreachable"; readonly reasons: string }
+  | { readonly kind: "unreachable"; readonly reason: string }
   | { readonly kind: "unwanted" }
 
 export interface AdjRibOutDiff {
@@ -84,7 +84,7 @@ interface Group extends KeyedGroup {
 /** A prefix that cannot be advertised to a peer, with the reason. */
 export interface UnadvertisableRoute {
   readonly prefix: string
-  readonly reasons: string
+  readonly reason: string
 }
 
 /** An encoded UPDATE message, with the prefixes that it announces or withdraws. */
@@ -155,12 +155,12 @@ function diffAllRoutes(
     const prefix = parseCanonicalPrefix(text)
     const group =
       prefix === undefined
-        ? { reasons: `"${text}" is not a canonical prefix` }
+        ? { reason: `"${text}" is not a canonical prefix` }
         : getOrCreateGroup(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
   })
-  const refused = [...omitted].flatMap(([prefix, { reasons }]) => (reasons === undefined ? [] : { prefix, reasons }))
+  const refused = [...omitted].flatMap(([prefix, { reason }]) => (reason === undefined ? [] : { prefix, reason }))
   const count = wanted.size - omitted.size + refused.length
   const hasNoDuplicates = wanted.size === countPrefixes(groups)
   return omitUndefined({
@@ -177,10 +177,10 @@ function diffAllRoutes(
 }
 
 /**
- * Marks a route that is not advertised. `reasons` says why, and is absent if the route's IP family is not enabled for the peer.
+ * Marks a route that is not advertised. `reason` says why, and is absent if the route's IP family is not enabled for the peer.
  */
 interface Omission {
-  readonly reasons?: string
+  readonly reason?: string
 }
 
 function getOrCreateGroup(
@@ -298,14 +298,14 @@ function toAttributeKey({ localPref, communities, med, prepend }: OutAttributes)
 function createGroup(route: Keyed, family: IpFamily, context: OutgoingUpdateParameters): Group | Omission {
   const hop = context.nextHops[family]
   if (hop.kind === "unwanted") return {}
-  if (hop.kind === "unreachable") return { reasons: hop.reasons }
+  if (hop.kind === "unreachable") return { reason: hop.reason }
   const communities = parseCommunities(route.communities)
-  if (!communities.ok) return { reasons: communities.error }
+  if (!communities.ok) return { reason: communities.error }
   const usesNlriField = family === "ipv4" && getIpFamily(hop.nextHop) === "ipv4"
   const common = buildPathAttributes(route, communities.value, context)
   const attributes: PathAttributes = usesNlriField ? { ...common, nextHop: hop.nextHop } : common
   if (encodePathAttributes(attributes, context).length > getMaxPathAttributesLength(context.limit)) {
-    return { reasons: `${route.communities.length} communities do not fit into one UPDATE` }
+    return { reason: `${route.communities.length} communities do not fit into one UPDATE` }
   }
   const { nextHop, linkLocal } = hop
   const mp = usesNlriField ? undefined : omitUndefined<NonNullable<Group["mp"]>>({ family, nextHop, linkLocal })

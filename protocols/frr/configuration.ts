@@ -12,7 +12,7 @@ export interface FrrRouter {
   readonly asn: number
   readonly id?: string
   readonly vrf?: string
-  readonly neighbours: readonly FrrNeighborConfig[]
+  readonly neighbors: readonly FrrNeighborConfig[]
 }
 
 /** A BGP neighbor in FRR, with the routes that are advertised to it. */
@@ -103,8 +103,8 @@ export const sortFrrRouters = ({ routers }: FrrConfiguration): readonly FrrRoute
   sortByKey(routers, ({ asn, id, vrf }) => `${asn}@${id ?? "<nil>"}@${vrf ?? ""}`)
 
 /** Returns the sorted prefixes advertised to any neighbor of the router. */
-export const listFrrRouterPrefixes = ({ neighbours }: FrrRouter): readonly string[] =>
-  sortUnique(neighbours.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
+export const listFrrRouterPrefixes = ({ neighbors }: FrrRouter): readonly string[] =>
+  sortUnique(neighbors.flatMap(({ routes }) => routes.flatMap(({ prefixes }) => prefixes)))
 
 /** Groups prefixes by an attribute value, such as a community. */
 export function groupPrefixesByAttribute<K>(

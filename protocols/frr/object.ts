@@ -23,10 +23,10 @@ interface RouterSpec {
   readonly id?: string
   readonly vrf?: string
   readonly prefixes?: readonly string[]
-  readonly neighbors: readonly NeighbourSpec[]
+  readonly neighbors: readonly NeighborSpec[]
 }
 
-interface NeighbourSpec {
+interface NeighborSpec {
   readonly address?: string
   readonly interface?: string
   readonly asn?: number
@@ -62,7 +62,7 @@ export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName
       id: router.id,
       vrf: router.vrf,
       prefixes: prefixes.length > 0 ? prefixes : undefined,
-      neighbors: sortByKey(router.neighbours, createNeighbourSortKey(router)).map(buildNeighbourSpec),
+      neighbors: sortByKey(router.neighbors, createNeighborSortKey(router)).map(buildNeighborSpec),
     })
   })
   const profiles = sortByKey(configuration.bfdProfiles, ({ name }) => name).map(
@@ -77,13 +77,13 @@ export function toFrrConfigurationSpec(configuration: FrrConfiguration, nodeName
   }
 }
 
-const createNeighbourSortKey =
+const createNeighborSortKey =
   (router: { readonly asn: number; readonly vrf?: string }) =>
   ({ asn, at, sourceAddress }: FrrNeighborConfig): string =>
     `${asn}@${at}-${router.asn}@${sourceAddress ?? "<nil>"}${router.vrf === undefined ? "" : `/${router.vrf}`}`
 
-function buildNeighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
-  const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbour
+function buildNeighborSpec(neighbor: FrrNeighborConfig): NeighborSpec {
+  const { at, unnumbered, asn, port, password, passwordSecret, timers, connectSeconds, bfdProfile, routes } = neighbor
   return omitUndefined({
     interface: unnumbered ? at : undefined,
     address: unnumbered ? undefined : at,
@@ -95,16 +95,16 @@ function buildNeighbourSpec(neighbour: FrrNeighborConfig): NeighbourSpec {
     holdTime: timers && formatGoDuration(timers.holdMs),
     keepaliveTime: timers && formatGoDuration(timers.keepaliveMs),
     connectTime: connectSeconds === undefined ? undefined : formatGoDuration(connectSeconds * 1000),
-    ebgpMultiHop: neighbour.multihop || undefined,
+    ebgpMultiHop: neighbor.multihop || undefined,
     bfdProfile,
-    enableGracefulRestart: neighbour.gracefulRestart || undefined,
-    disableMP: neighbour.disableMP || undefined,
-    dualStackAddressFamily: neighbour.hasBothFamilies || undefined,
+    enableGracefulRestart: neighbor.gracefulRestart || undefined,
+    disableMP: neighbor.disableMP || undefined,
+    dualStackAddressFamily: neighbor.hasBothFamilies || undefined,
     toAdvertise: routes.length > 0 ? toAdvertise(routes) : undefined,
   })
 }
 
-function toAdvertise(routes: readonly FrrRouteGroup[]): NonNullable<NeighbourSpec["toAdvertise"]> {
+function toAdvertise(routes: readonly FrrRouteGroup[]): NonNullable<NeighborSpec["toAdvertise"]> {
   const preferences = groupPrefixesByAttribute(routes, ({ localPref }) => (localPref === 0 ? [] : [localPref]))
   const communities = groupPrefixesByAttribute(routes, (group) => group.communities.map(formatCommunityName))
   const withLocalPref = [...preferences].sort(([a], [b]) => a - b)

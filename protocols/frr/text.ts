@@ -25,14 +25,14 @@ export interface FrrConfRenderOptions {
   readonly extras?: string
 }
 
-/** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbour`. */
+/** Renders `frr.conf` as MetalLB's speaker does. Every neighbor must have passed `validateFrrNeighbor`. */
 export function renderFrrConf(
   configuration: FrrConfiguration,
   { hostname, logLevel, extras = "" }: FrrConfRenderOptions,
 ): string {
   const routers = sortFrrRouters(configuration).map((router) => ({
     ...router,
-    neighbours: sortByKey(router.neighbours, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
+    neighbors: sortByKey(router.neighbors, ({ asn, at }) => `${asn}@${at}@${router.vrf ?? ""}`),
   }))
   const lines = [
     `log stdout ${logLevel}`,
@@ -42,7 +42,7 @@ export function renderFrrConf(
     "ip nht resolve-via-default",
     "ipv6 nht resolve-via-default",
     ...routers.flatMap((router) =>
-      router.neighbours.flatMap((neighbour) => renderFilters(neighbour, getNeighbourId(neighbour, router), router.asn)),
+      router.neighbors.flatMap((neighbor) => renderFilters(neighbor, getNeighborId(neighbor, router), router.asn)),
     ),
     ...routers.flatMap(renderRouter),
     ...renderBfdProfiles(configuration.bfdProfiles),
@@ -87,7 +87,7 @@ const wellKnownNames: ReadonlyMap<string, string> = new Map([
   ["65535:65284", "no-peer"],
 ])
 
-const getNeighbourId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatFrrNeighborId(at, vrf)
+const getNeighborId = ({ at }: FrrNeighborConfig, { vrf }: FrrRouter): string => formatFrrNeighborId(at, vrf)
 
 const families: readonly IpFamily[] = ["ipv4", "ipv6"]
 const getIpKeyword = (family: IpFamily): string => (family === "ipv4" ? "ip" : "ipv6")
@@ -100,8 +100,8 @@ interface RouteMapEntry {
   readonly prefixes: readonly string[]
 }
 
-function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: number): string[] {
-  const { routes, localAsn = routerAsn } = neighbour
+function renderFilters(neighbor: FrrNeighborConfig, name: string, routerAsn: number): string[] {
+  const { routes, localAsn = routerAsn } = neighbor
   const lines = [`route-map ${name}-in deny 20`]
   const entries = [
     ...buildRouteMapEntries(
@@ -125,7 +125,7 @@ function renderFilters(neighbour: FrrNeighborConfig, name: string, routerAsn: nu
     ),
     ...buildRouteMapEntries(
       routes,
-      ({ prepend }) => (prepend === undefined || !isExternal(neighbour, routerAsn) ? [] : [prepend]),
+      ({ prepend }) => (prepend === undefined || !isExternal(neighbor, routerAsn) ? [] : [prepend]),
       (times, word) => ({
         list: `${name}-${times}-${word}-prepend-prefixes`,
         set: `as-path prepend${` ${localAsn}`.repeat(times)}`,
@@ -193,10 +193,10 @@ function renderRouter(router: FrrRouter): string[] {
     "  no bgp default ipv4-unicast",
     "  bgp graceful-restart preserve-fw-state",
     ...(router.id === undefined ? [] : [`  bgp router-id ${router.id}`]),
-    ...router.neighbours.flatMap((neighbour) => renderSession(neighbour, router.asn)),
-    ...router.neighbours.flatMap((neighbour) =>
-      listFrrNeighborIpFamilies(neighbour).flatMap((family) =>
-        renderNeighbourFamily(neighbour, getNeighbourId(neighbour, router), family),
+    ...router.neighbors.flatMap((neighbor) => renderSession(neighbor, router.asn)),
+    ...router.neighbors.flatMap((neighbor) =>
+      listFrrNeighborIpFamilies(neighbor).flatMap((family) =>
+        renderNeighborFamily(neighbor, getNeighborId(neighbor, router), family),
       ),
     ),
     ...families.flatMap((family) => {
@@ -213,31 +213,31 @@ function renderRouter(router: FrrRouter): string[] {
 const isExternal = ({ asn }: FrrNeighborConfig, routerAsn: number): boolean =>
   asn === "external" || (typeof asn === "number" && asn !== routerAsn)
 
-function renderSession(neighbour: FrrNeighborConfig, routerAsn: number): string[] {
-  const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbour
-  const { ttlSecurityHops } = neighbour
+function renderSession(neighbor: FrrNeighborConfig, routerAsn: number): string[] {
+  const { at, unnumbered, asn, localAsn, timers, connectSeconds, password, sourceAddress, bfdProfile } = neighbor
+  const { ttlSecurityHops } = neighbor
   const toSeconds = (ms: number): number => Math.trunc(ms / 1000)
-  const isIpv6Only = !unnumbered && listFrrNeighborIpFamilies(neighbour).every((family) => family === "ipv6")
+  const isIpv6Only = !unnumbered && listFrrNeighborIpFamilies(neighbor).every((family) => family === "ipv6")
   return [
     `${unnumbered ? "interface " : ""}remote-as ${asn}`,
     ...(ttlSecurityHops !== undefined
       ? [`ttl-security hops ${ttlSecurityHops}`]
-      : neighbour.multihop
+      : neighbor.multihop
         ? ["ebgp-multihop"]
         : []),
     ...(localAsn === undefined ? [] : [`local-as ${localAsn} no-prepend replace-as`]),
-    ...(neighbour.port === 0 ? [] : [`port ${neighbour.port}`]),
+    ...(neighbor.port === 0 ? [] : [`port ${neighbor.port}`]),
     ...(timers === undefined ? [] : [`timers ${toSeconds(timers.keepaliveMs)} ${toSeconds(timers.holdMs)}`]),
     ...(connectSeconds === undefined ? [] : [`timers connect ${connectSeconds}`]),
     ...(password === undefined ? [] : [`password ${password}`]),
     ...(sourceAddress === undefined ? [] : [`update-source ${sourceAddress}`]),
-    ...(neighbour.gracefulRestart ? ["graceful-restart"] : []),
+    ...(neighbor.gracefulRestart ? ["graceful-restart"] : []),
     ...(bfdProfile === undefined ? [] : ["bfd", `bfd profile ${bfdProfile}`]),
-    ...(isIpv6Only && isExternal(neighbour, routerAsn) && !neighbour.multihop ? ["disable-connected-check"] : []),
+    ...(isIpv6Only && isExternal(neighbor, routerAsn) && !neighbor.multihop ? ["disable-connected-check"] : []),
   ].map((line) => `  neighbor ${at} ${line}`)
 }
 
-const renderNeighbourFamily = ({ at }: FrrNeighborConfig, name: string, family: IpFamily): string[] =>
+const renderNeighborFamily = ({ at }: FrrNeighborConfig, name: string, family: IpFamily): string[] =>
   renderAddressFamily(family, [
     `neighbor ${at} activate`,
     `neighbor ${at} route-map ${name}-in in`,

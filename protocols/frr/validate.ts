@@ -9,7 +9,7 @@ const isWord = (text: string): boolean => /^[!-~]+$/.test(text)
  * Returns an error message if a neighbor setting has characters that would corrupt `frr.conf`, such as a newline. Otherwise
  * returns undefined.
  */
-export function validateFrrNeighbour(
+export function validateFrrNeighbor(
   { at, password, bfdProfile }: Pick<FrrNeighborConfig, "at" | "password" | "bfdProfile">,
   { vrf }: Pick<FrrRouter, "vrf">,
 ): string | undefined {

@@ -31,7 +31,7 @@ export function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(headerLengthIpv6)
-  message[0] = ndpMessageTypes.neighbourAdvertisement
+  message[0] = ndpMessageTypes.neighborAdvertisement
   message[4] = (solicited ? 0x40 : 0) | (override ? 0x20 : 0)
   message.set(ipToBytes(target), 8)
   message[24] = ndpOptionTypes.targetLinkLayerAddress

@@ -29,7 +29,7 @@ export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, N
   if (!frame.ok) return frame
   const { etherType, source, payload: packet } = frame.value
   if (etherType !== etherTypes.ipv6) return err({ kind: "ether-type", actual: etherType })
-  const body = extractNdpMessage(packet, ndpMessageTypes.neighbourAdvertisement)
+  const body = extractNdpMessage(packet, ndpMessageTypes.neighborAdvertisement)
   if (!body.ok) return body
   const message = body.value
   const destination = packet.subarray(24, headerLengthIpv6)
@@ -72,7 +72,7 @@ export function buildNeighborSolicitationFrame(request: {
   packet.set(from, 8)
   packet.set(to, 24)
   const message = packet.subarray(headerLengthIpv6)
-  message[0] = ndpMessageTypes.neighbourSolicitation
+  message[0] = ndpMessageTypes.neighborSolicitation
   message.set(ipToBytes(request.target), 8)
   if (nonceOffset > neighborSolicitationBaseLength) {
     message[neighborSolicitationBaseLength] = ndpOptionTypes.sourceLinkLayerAddress

@@ -1,8 +1,8 @@
-/** ICMPv6 types and Neighbour Discovery options, https://www.iana.org/assignments/icmpv6-parameters */
+/** ICMPv6 types and Neighbor Discovery options, https://www.iana.org/assignments/icmpv6-parameters */
 export const ndpMessageTypes = {
   routerAdvertisement: 134,
-  neighbourSolicitation: 135,
-  neighbourAdvertisement: 136,
+  neighborSolicitation: 135,
+  neighborAdvertisement: 136,
 } as const
 export const ndpOptionTypes = { sourceLinkLayerAddress: 1, targetLinkLayerAddress: 2, nonce: 14 } as const
 

@@ -35,7 +35,7 @@ const unspecified = "::" as Ip
 
 /** Decodes and validates an IPv6 packet with a Neighbor Solicitation (RFC 4861 §7.1.1). Never throws. */
 export function decodeNeighborSolicitation(packet: Uint8Array): Result<NeighborSolicitation, NdpDecodeError> {
-  const body = extractNdpMessage(packet, ndpMessageTypes.neighbourSolicitation)
+  const body = extractNdpMessage(packet, ndpMessageTypes.neighborSolicitation)
   if (!body.ok) return body
   const [source, destination] = [packet.subarray(8, 24), packet.subarray(24, 40)]
   const message = body.value

@@ -174,8 +174,8 @@ function classifyFrame(frame: Uint8Array): Envelope {
   const passes = {
     arp: arp !== undefined,
     "arp-claim": arp === 2 || (arp === 1 && view.getUint32(28) === view.getUint32(38)),
-    "neighbour-solicitation": icmpv6 === 135,
-    "neighbour-advertisement": icmpv6 === 136,
+    "neighbor-solicitation": icmpv6 === 135,
+    "neighbor-advertisement": icmpv6 === 136,
     heartbeat: etherType === 0x88b5,
     bfd: isBfd,
     // These two filters never match, because the simulator does not carry TCP in Ethernet frames.

@@ -295,7 +295,7 @@ function buildServiceModel(
   // A Service's addresses fail over together, but each fail-over is recorded by address, so remove duplicate nodes.
   const moved = addresses.flatMap((ip) => answering.get(ip) ?? [])
   const layer2 = moved.length === 0 ? written : [...new Set(moved.map(({ node }) => node))]
-  const takeoverReason = moved[0]?.reasons
+  const takeoverReason = moved[0]?.reason
   const connected = bgp.filter(({ node, peers }) => peers.some((router) => !down.has(getSessionKey({ node, router }))))
   const problem =
     addresses.length === 0 ? pendingReason : findAnnouncementProblem(layer2, bgp.length, connected.length, context)

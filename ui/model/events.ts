@@ -61,8 +61,8 @@ function toEvent(group: Group): TimelineEvent {
     atMs: (group.at(-1) ?? first).atMs,
     severity:
       first.type === "taken-over" ? "warn" : good.has(first.type) ? "good" : bad.has(first.type) ? "bad" : "plain",
-    text: isSingle && first.type !== "taken-over" ? describe({ ...first, reasons: "" }) : describeGroup(group),
-    reason: (group.every(({ reasons }) => reasons === first.reasons) && first.reasons) || undefined,
+    text: isSingle && first.type !== "taken-over" ? describe({ ...first, reason: "" }) : describeGroup(group),
+    reason: (group.every(({ reason }) => reason === first.reason) && first.reason) || undefined,
     details: isSingle ? undefined : group.slice(0, maxDetails).map(describe),
     service: isSingle && "service" in first ? first.service : undefined,
   })
@@ -97,5 +97,5 @@ function describeGroup(group: Group): string {
     "configuration-adopted": `${sources} loaded the configuration`,
     started: `${sources} started`,
   }
-  return texts[first.type] ?? `${describe({ ...first, reasons: "" })} (and ${group.length - 1} similar)`
+  return texts[first.type] ?? `${describe({ ...first, reason: "" })} (and ${group.length - 1} similar)`
 }

@@ -7,7 +7,7 @@ const betweenStatusesMs = 1_000
 export interface Layer2Announcer {
   readonly node: string
   /** The reason why the node took over the address, if the history records one. */
-  readonly reasons?: string
+  readonly reason?: string
 }
 
 /**
@@ -29,7 +29,7 @@ export class Layer2FailoverTracker {
   record(entries: readonly HistoryEntryWithSource[]): void {
     for (const entry of entries)
       if (entry.type === "taken-over")
-        this.#set(entry.ips, omitUndefined({ node: entry.by, reasons: entry.reasons || undefined }))
+        this.#set(entry.ips, omitUndefined({ node: entry.by, reason: entry.reason || undefined }))
       else if ((entry.type === "handed-back" || entry.type === "handed-over") && entry.to !== undefined)
         this.#set(entry.ips, { node: entry.to })
   }

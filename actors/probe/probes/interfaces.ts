@@ -21,7 +21,7 @@ const maxInterfaces = 32
  * The maximum number of addresses reported per interface. kube-proxy in IPVS mode puts all Service addresses on one interface.
  */
 const maxAddresses = 32
-const maxNeighbours = 1_000
+const maxNeighbors = 1_000
 
 /** Reads the settings and neighbor entries of the interfaces that may carry the Service's traffic. */
 export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeResult<InterfacesObservation> {
@@ -46,15 +46,15 @@ export function probeInterfaces({ host, links, subject }: ProbeContext): ProbeRe
       omitUndefined({ ...describeLink(link, own), ...settings.value, restriction: link.restriction, master }),
     )
   }
-  const neighbours = host.neighbours(maxNeighborEntriesToRead)
-  if (!neighbours.ok) return toProbeFailureFromErrno(neighbours.error)
+  const neighbors = host.neighbors(maxNeighborEntriesToRead)
+  if (!neighbors.ok) return toProbeFailureFromErrno(neighbors.error)
   const names = new Map(reported.map(({ index, name }) => [index, name]))
-  const entries = neighbours.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
+  const entries = neighbors.value.flatMap(({ address, interfaceIndex, mac, state }): ObservedNeighbor[] => {
     const name = names.get(interfaceIndex)
     // NOARP entries are multicast and loopback addresses.
     return name === undefined || state === "noarp" ? [] : [{ address, interface: name, mac: formatMac(mac), state }]
   })
-  return toProbeSuccess({ interfaces, neighbours: entries.slice(0, maxNeighbours) })
+  return toProbeSuccess({ interfaces, neighbors: entries.slice(0, maxNeighbors) })
 }
 
 const describeLink = (

@@ -40,7 +40,7 @@ test("a lab's archive has the daemons' status, their logs, and the host's state"
     t.regex(files.get("explain/default/web.txt") ?? "", /^Layer 2 announcer: node-1$/m)
     t.true(files.has("objects/servicel2statuses.yaml"))
     t.regex(files.get("local/addresses.json") ?? "", /"ifname": ?"lo"/)
-    t.regex(files.get("local/neighbours.json") ?? "", /^\[/)
+    t.regex(files.get("local/neighbors.json") ?? "", /^\[/)
   } finally {
     await lab.stop()
   }

@@ -141,8 +141,8 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
     const configuration = `${lab.layout.directory}/bird.conf`
     const text = fs.readFileSync(configuration, "utf8")
     const closed = text.replace(`neighbor ${address} as`, `password "other";\n  neighbor ${address} as`)
-    // BIRD listens for IPv6 only with such a neighbour.
-    fs.writeFileSync(configuration, `${closed}${neighbourByIpv6}`)
+    // BIRD listens for IPv6 only with such a neighbor.
+    fs.writeFileSync(configuration, `${closed}${neighborByIpv6}`)
     await runProgram("birdc", ["-s", `${lab.layout.directory}/bird.ctl`, "configure"])
     const session = await pollUntil(
       "the session to be lost",
@@ -163,7 +163,7 @@ test("each probe gives the right result in a healthy cluster and with a fault", 
   }
 })
 
-const neighbourByIpv6 = `protocol bgp six {
+const neighborByIpv6 = `protocol bgp six {
   local as 64513;
   neighbor 2001:db8:1::fe as 64512;
   passive on;

@@ -72,9 +72,9 @@ test("the command runs where npm installs it, from any directory", async (t) => 
     promisify(execFile)(process.execPath, [path.join(packageDirectory, "bin", program), ...args], { cwd: "/" })
   t.is((await run("troupe.mjs", "version", "--client")).stdout, `troupe  ${version}\n`)
   t.is((await run("kubectl_complete-troupe.mjs", "sta")).stdout, "status\n")
-  const licences = fs.readFileSync(path.join(packageDirectory, "THIRD-PARTY-LICENSES.txt"), "utf8")
+  const licenses = fs.readFileSync(path.join(packageDirectory, "THIRD-PARTY-LICENSES.txt"), "utf8")
   for (const name of ["commander", "nact", "preact", "re2js", "pprof-format", "@kubernetes/client-node"]) {
-    t.regex(licences, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
+    t.regex(licenses, new RegExp(`^${name} \\d.*\\n-+\\n\\s*[^\\s-]`, "m"))
   }
 })
 

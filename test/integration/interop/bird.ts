@@ -5,7 +5,7 @@ import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { until } from "../../support/session/system.ts"
 import { linkLocals, type Site, start } from "./network.ts"
-import type { Neighbour, Router, SeenRoute } from "./router.ts"
+import type { Neighbor, Router, SeenRoute } from "./router.ts"
 
 export function birdRouter(site: Site): Router {
   const at = (name: string): string => path.join(site.directory, name)
@@ -17,8 +17,8 @@ export function birdRouter(site: Site): Router {
     name: "BIRD",
     site,
     lacks: () => undefined,
-    async start(neighbours) {
-      writeFileSync(at("bird.conf"), configuration(site, neighbours))
+    async start(neighbors) {
+      writeFileSync(at("bird.conf"), configuration(site, neighbors))
       child = start(site, "bird", ["-f", "-c", at("bird.conf"), "-s", at("ctl"), "-P", at("pid")])
       await until("BIRD answers", () => query("show", "status").includes("up and running"))
     },
@@ -39,19 +39,19 @@ export function birdRouter(site: Site): Router {
   }
 }
 
-const configuration = (site: Site, neighbours: readonly Neighbour[]): string => `router id ${site.theirs};
+const configuration = (site: Site, neighbors: readonly Neighbor[]): string => `router id ${site.theirs};
 protocol device {}
 protocol direct { ipv4; ipv6; }
 protocol kernel { merge paths yes; ipv4 { import none; export where source = RTS_BGP; }; }
 protocol bfd { interface "*" { interval 300 ms; multiplier 5; }; }
-${neighbours.some(({ link }) => link === "unnumbered") ? advertising(site) : ""}
-${neighbours.map((one) => protocolFor(one, site)).join("\n")}
+${neighbors.some(({ link }) => link === "unnumbered") ? advertising(site) : ""}
+${neighbors.map((one) => protocolFor(one, site)).join("\n")}
 `
 
 const advertising = ({ devices }: Site): string =>
   `protocol radv { interface "${devices.external.theirs}", "${devices.internal.theirs}" { min ra interval 3; max ra interval 4; }; }`
 
-function protocolFor(one: Neighbour, { devices }: Site): string {
+function protocolFor(one: Neighbor, { devices }: Site): string {
   const { name, internal, theirAsn, ourAsn, families, holdSeconds = 90, password, dials, bfd } = one
   const unnumbered = one.link === "unnumbered"
   const link = internal ? "internal" : "external"

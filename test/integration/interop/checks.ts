@@ -25,7 +25,7 @@ export async function arrives(
   so: (route: SeenRoute) => boolean,
   which: "stay" | "go" = "stay",
 ): Promise<Outcome> {
-  const prefix = prefixesOf(session.neighbour)[which][family === "ipv4" ? 0 : 1]
+  const prefix = prefixesOf(session.neighbor)[which][family === "ipv4" ? 0 : 1]
   await session.until(`route ${prefix}`, () => session.route(prefix) !== undefined)
   let seen = session.route(prefix)
   await session
@@ -53,8 +53,8 @@ export function lacksIn(session: Session, code: number, what: string): Outcome |
 }
 
 /** Returns true if the address belongs to the session's link. */
-export function addressed({ router, neighbour }: Session, address: string): boolean {
+export function addressed({ router, neighbor }: Session, address: string): boolean {
   const { devices } = router.site
-  const device = neighbour.link === "ipv6" ? devices.ipv6.ours : devices.both.ours
+  const device = neighbor.link === "ipv6" ? devices.ipv6.ours : devices.both.ours
   return networkInterfaces()[device]?.some((one) => address.includes(one.address)) ?? false
 }

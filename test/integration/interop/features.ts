@@ -22,20 +22,20 @@ const routes: readonly Feature[] = [
     title: "IPv4 routes",
     source: "RFC 4271",
     variant: "plain",
-    check: (session) => arrives(session, "ipv4", ({ nextHop }) => nextHop === session.neighbour.ourAddress),
+    check: (session) => arrives(session, "ipv4", ({ nextHop }) => nextHop === session.neighbor.ourAddress),
   },
   {
     title: "IPv6 routes over IPv6",
     source: "RFC 4760, RFC 2545",
     variant: "six",
-    check: (session) => arrives(session, "ipv6", ({ nextHop }) => nextHop.includes(session.neighbour.ourAddress)),
+    check: (session) => arrives(session, "ipv6", ({ nextHop }) => nextHop.includes(session.neighbor.ourAddress)),
   },
   {
     title: "both families over IPv4",
     source: "RFC 4760",
     variant: "dual",
     async check(session) {
-      await arrives(session, "ipv4", ({ nextHop }) => nextHop === session.neighbour.ourAddress)
+      await arrives(session, "ipv4", ({ nextHop }) => nextHop === session.neighbor.ourAddress)
       return arrives(session, "ipv6", ({ nextHop }) => addressed(session, nextHop))
     },
   },
@@ -44,7 +44,7 @@ const routes: readonly Feature[] = [
     source: "RFC 4760",
     variant: "dualSix",
     async check(session) {
-      await arrives(session, "ipv6", ({ nextHop }) => nextHop.includes(session.neighbour.ourAddress))
+      await arrives(session, "ipv6", ({ nextHop }) => nextHop.includes(session.neighbor.ourAddress))
       return arrives(session, "ipv4", ({ nextHop }) => addressed(session, nextHop))
     },
   },
@@ -56,7 +56,7 @@ const routes: readonly Feature[] = [
       await established(session)
       const lack = lacksIn(session, capability.extendedNextHop, "extended next hop")
       if (lack !== undefined) return lack
-      return arrives(session, "ipv4", ({ nextHop }) => nextHop.includes(session.neighbour.ourAddress))
+      return arrives(session, "ipv4", ({ nextHop }) => nextHop.includes(session.neighbor.ourAddress))
     },
   },
   {
@@ -107,7 +107,7 @@ const routes: readonly Feature[] = [
       arrives(
         session,
         "ipv4",
-        ({ asPath }) => asPath === (session.internal ? "" : Array(3).fill(session.neighbour.ourAsn).join(" ")),
+        ({ asPath }) => asPath === (session.internal ? "" : Array(3).fill(session.neighbor.ourAsn).join(" ")),
         "go",
       ),
   },
@@ -167,7 +167,7 @@ const routes: readonly Feature[] = [
       await established(session)
       const lack = lacksIn(session, capability.extendedMessage, "extended messages")
       if (lack !== undefined) return lack
-      const { index } = session.neighbour
+      const { index } = session.neighbor
       const prefixes = Array.from({ length: 2_000 }, (_, i) => `10.${64 + index}.${i >> 8}.${i & 255}/32`)
       const before = session.report()?.updatesSent ?? 0
       session.want({ localPref: 0, communities: [], prefixes })
@@ -176,7 +176,7 @@ const routes: readonly Feature[] = [
       // One additional UPDATE withdraws the previous routes.
       if (messages > 2) throw new Error(`${messages} UPDATEs for 2,000 prefixes`)
       await session.until("the last one", () => session.route(prefixes.at(-1) ?? "") !== undefined)
-      session.want(routesOf(session.neighbour).stay)
+      session.want(routesOf(session.neighbor).stay)
       await session.until("gone again", () => session.route(prefixes[0] ?? "") === undefined)
       return works
     },
@@ -189,10 +189,10 @@ const routes: readonly Feature[] = [
       await arrives(session, "ipv4", () => true)
       const before = session.report()
       const refreshesBefore = before?.messages?.received.routeRefreshes ?? 0
-      const { router, neighbour } = session
+      const { router, neighbor } = session
       if (router.requestRefresh === undefined)
         return { lacks: "peer has no command that sends a ROUTE-REFRESH: it keeps all routes as they came" }
-      router.requestRefresh(neighbour)
+      router.requestRefresh(neighbor)
       await session.until(
         "the ROUTE-REFRESH",
         () => (session.report()?.messages?.received.routeRefreshes ?? 0) > refreshesBefore,
@@ -212,7 +212,7 @@ const routes: readonly Feature[] = [
       if (lack !== undefined) return lack
       const markerCount = (): number => session.report()?.messages?.sent.routeRefreshes ?? 0
       const before = markerCount()
-      session.router.requestRefresh?.(session.neighbour)
+      session.router.requestRefresh?.(session.neighbor)
       await session.until("BoRR and EoRR for both families", () => markerCount() >= before + 4)
       return arrives(session, "ipv6", () => true)
     },
@@ -222,9 +222,9 @@ const routes: readonly Feature[] = [
     source: "RFC 4271 §3.1",
     variant: "dual",
     async check(session) {
-      const { stay, go } = prefixesOf(session.neighbour)
+      const { stay, go } = prefixesOf(session.neighbor)
       await session.until("all", () => [...stay, ...go].every((one) => session.route(one) !== undefined))
-      session.want(routesOf(session.neighbour).stay)
+      session.want(routesOf(session.neighbor).stay)
       await session.until("withdrawn", () => go.every((one) => session.route(one) === undefined))
       if (stay.some((one) => session.route(one) === undefined)) throw new Error("too much was withdrawn")
       return works

@@ -4,7 +4,7 @@ import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { until } from "../../support/session/system.ts"
 import { type Site, start } from "./network.ts"
-import type { Neighbour, Router, SeenRoute } from "./router.ts"
+import type { Neighbor, Router, SeenRoute } from "./router.ts"
 
 const daemons = "/usr/lib/frr"
 
@@ -30,9 +30,9 @@ export function frrRouter(site: Site): Router {
     site,
     lacks: ({ fourOctetAs }) =>
       fourOctetAs === false ? "no switch for 4-octet AS numbers: it always has them" : undefined,
-    async start(neighbours) {
-      asn = neighbours[0]?.theirAsn ?? 0
-      writeFileSync(at("bgpd.conf"), configuration(asn, site, neighbours))
+    async start(neighbors) {
+      asn = neighbors[0]?.theirAsn ?? 0
+      writeFileSync(at("bgpd.conf"), configuration(asn, site, neighbors))
       writeFileSync(at("zebra.conf"), advertising(site))
       writeFileSync(
         at("bfdd.conf"),
@@ -65,16 +65,16 @@ export function frrRouter(site: Site): Router {
       Object.keys(
         (json(`show bgp ${family} unicast`) as { routes?: Record<string, unknown> } | undefined)?.routes ?? {},
       ).length,
-    requestRefresh(neighbour) {
-      for (const family of neighbour.families) query(`clear bgp ${family} unicast ${nameOf(neighbour, site)} soft in`)
+    requestRefresh(neighbor) {
+      for (const family of neighbor.families) query(`clear bgp ${family} unicast ${nameOf(neighbor, site)} soft in`)
     },
-    disable: (neighbour, words) =>
+    disable: (neighbor, words) =>
       void query(
         "configure terminal",
         `router bgp ${asn}`,
-        `neighbor ${nameOf(neighbour, site)} shutdown message ${words}`,
+        `neighbor ${nameOf(neighbor, site)} shutdown message ${words}`,
       ),
-    describe: (neighbour) => query(`show bgp neighbors ${nameOf(neighbour, site)} json`),
+    describe: (neighbor) => query(`show bgp neighbors ${nameOf(neighbor, site)} json`),
     bfdUp: ({ ourAddress }) => /Status: up/.test(query(`show bfd peer ${ourAddress}`)),
     signal: (signal) => void bgpd?.kill(signal),
     async stop() {
@@ -85,16 +85,16 @@ export function frrRouter(site: Site): Router {
 }
 
 const familyIn = (prefix: string): string => (prefix.includes(":") ? "ipv6" : "ipv4")
-/** An unnumbered neighbour is named by its interface, and is discovered by the speaker's Router Advertisements. */
-const nameOf = ({ ourAddress, link, internal }: Neighbour, { devices }: Site): string =>
+/** An unnumbered neighbor is named by its interface, and is discovered by the speaker's Router Advertisements. */
+const nameOf = ({ ourAddress, link, internal }: Neighbor, { devices }: Site): string =>
   link === "unnumbered" ? devices[internal ? "internal" : "external"].theirs : ourAddress
 
-function configuration(asn: number, site: Site, neighbours: readonly Neighbour[]): string {
+function configuration(asn: number, site: Site, neighbors: readonly Neighbor[]): string {
   const activated = (family: string) => [
     ` address-family ${family} unicast`,
     "  maximum-paths 4",
     "  maximum-paths ibgp 4",
-    ...neighbours
+    ...neighbors
       .filter((one) => one.families.some((its) => its === family))
       .map((one) => `  neighbor ${nameOf(one, site)} activate`),
     " exit-address-family",
@@ -105,14 +105,14 @@ function configuration(asn: number, site: Site, neighbours: readonly Neighbour[]
     " no bgp ebgp-requires-policy",
     " no bgp default ipv4-unicast",
     " bgp bestpath as-path multipath-relax",
-    ...neighbours.flatMap((one) => neighbourLines(one, site)),
+    ...neighbors.flatMap((one) => neighborLines(one, site)),
     ...activated("ipv4"),
     ...activated("ipv6"),
     "",
   ].join("\n")
 }
 
-function neighbourLines(one: Neighbour, site: Site): string[] {
+function neighborLines(one: Neighbor, site: Site): string[] {
   const name = nameOf(one, site)
   const { ourAsn, password, ttlSecurity, dials, bfd, over, link, holdSeconds } = one
   const line = (text: string): string => ` neighbor ${name} ${text}`

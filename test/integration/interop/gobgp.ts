@@ -4,7 +4,7 @@ import path from "node:path"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { until } from "../../support/session/system.ts"
 import { inside, type Site, start } from "./network.ts"
-import type { Neighbour, Router, SeenRoute, Variant } from "./router.ts"
+import type { Neighbor, Router, SeenRoute, Variant } from "./router.ts"
 
 export function gobgpRouter(site: Site): Router {
   const file = path.join(site.directory, "gobgpd.toml")
@@ -32,8 +32,8 @@ export function gobgpRouter(site: Site): Router {
     name: "GoBGP",
     site,
     lacks,
-    async start(neighbours) {
-      writeFileSync(file, configuration(site, neighbours))
+    async start(neighbors) {
+      writeFileSync(file, configuration(site, neighbors))
       isWanted = true
       run()
       await until("GoBGP answers", () => query("global").includes("AS:"))
@@ -57,17 +57,17 @@ function lacks({ fourOctetAs, bfd, link }: Variant): string | undefined {
   return bfd ? "no BFD" : undefined
 }
 
-const nameOf = ({ ourAddress }: Neighbour): string => ourAddress
+const nameOf = ({ ourAddress }: Neighbor): string => ourAddress
 
-const configuration = (site: Site, neighbours: readonly Neighbour[]): string => `[global.config]
-  as = ${neighbours[0]?.theirAsn ?? 0}
+const configuration = (site: Site, neighbors: readonly Neighbor[]): string => `[global.config]
+  as = ${neighbors[0]?.theirAsn ?? 0}
   router-id = "${site.theirs}"
 [global.use-multiple-paths.config]
   enabled = true
-${neighbours.map(neighbourText).join("\n")}
+${neighbors.map(neighborText).join("\n")}
 `
 
-function neighbourText(one: Neighbour): string {
+function neighborText(one: Neighbor): string {
   const { ourAsn, families, holdSeconds = 90, password, ttlSecurity, gracefulRestart, dials } = one
   return `[[neighbors]]
   [neighbors.config]

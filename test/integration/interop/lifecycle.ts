@@ -41,7 +41,7 @@ const dialled: readonly Feature[] = [
 ]
 
 /** Advertises the same prefix over two sessions, as two nodes would. */
-async function multipath({ router, neighbour, internal, want }: Session, testbed: Testbed): Promise<Outcome> {
+async function multipath({ router, neighbor, internal, want }: Session, testbed: Testbed): Promise<Outcome> {
   const prefix = `10.201.${internal ? 1 : 0}.9/32`
   const other = testbed.session(router.name, "second", internal)
   if (typeof other === "string") throw new Error(other)
@@ -53,22 +53,22 @@ async function multipath({ router, neighbour, internal, want }: Session, testbed
   if (router.name === "GoBGP") return { lacks: "peer has no forwarding table: it puts no routes into the kernel" }
   const hops = (): string[] =>
     [...inside(router.site, "ip", "route", "show", prefix).matchAll(/via (\S+)/g)].map(([, hop = ""]) => hop).sort()
-  const expected = [neighbour.ourAddress, other.neighbour.ourAddress].sort().join()
+  const expected = [neighbor.ourAddress, other.neighbor.ourAddress].sort().join()
   await other.until("two next hops in the kernel", () => hops().join() === expected)
   other.want()
-  await other.until("one is left", () => hops().join() === neighbour.ourAddress)
+  await other.until("one is left", () => hops().join() === neighbor.ourAddress)
   return works
 }
 
 async function bfd(session: Session, { bfdMonitor }: Testbed): Promise<Outcome> {
-  const { router, neighbour } = session
+  const { router, neighbor } = session
   await arrives(session, "ipv4", () => true)
   const path = (): string | undefined => bfdMonitor?.session(pathOf(session))?.state
   await session.until("up on our side", () => path() === "up")
-  await session.until("up on the router's", () => router.bfdUp?.(neighbour) === true)
+  await session.until("up on the router's", () => router.bfdUp?.(neighbor) === true)
   const downs = session.report()?.downs ?? 0
   // Drop only the router's packets to the speaker. Without BFD, detection would take 90 seconds.
-  const on = [neighbour.ourAddress, "dev", router.site.devices.both.theirs]
+  const on = [neighbor.ourAddress, "dev", router.site.devices.both.theirs]
   inside(router.site, "ip", "neigh", "replace", ...on, "lladdr", "02:00:00:00:00:99", "nud", "permanent")
   await session.until("BGP is down for it", () => (session.report()?.downs ?? 0) > downs, 20_000)
   inside(router.site, "ip", "neigh", "del", ...on)
@@ -97,7 +97,7 @@ async function hold(session: Session, testbed: Testbed): Promise<Outcome> {
 
 async function peerShutdownMessage(session: Session): Promise<Outcome> {
   await arrives(session, "ipv4", () => true)
-  session.router.disable(session.neighbour, "closed for the night")
+  session.router.disable(session.neighbor, "closed for the night")
   const expected = 'Cease/Administrative Shutdown ("closed for the night")'
   await session.until("the peer's shutdown message", () => {
     const { lastNotification } = session.report() ?? {}
@@ -111,17 +111,17 @@ async function restart(session: Session, testbed: Testbed): Promise<Outcome> {
   await established(session)
   const lack = lacksIn(session, 64, "graceful restart")
   if (lack !== undefined) return lack
-  const { stay, go } = prefixesOf(session.neighbour)
+  const { stay, go } = prefixesOf(session.neighbor)
   await testbed.once("restart", async () => {
     const sessions = testbed.all("restart")
     for (const one of sessions) {
       await agreed(one, ({ gracefulRestart }) => gracefulRestart)
       await one.until("all routes", () => [...stay, ...go].length === one.report()?.prefixesSent)
-      const its = prefixesOf(one.neighbour)
+      const its = prefixesOf(one.neighbor)
       await one.until("all there", () => [...its.stay, ...its.go].every((prefix) => one.route(prefix) !== undefined))
     }
     if (!(await testbed.speakers.restart.system.kill("/speaker/bgp"))) throw new Error("no actor to kill")
-    for (const one of sessions) one.want(routesOf(one.neighbour).stay)
+    for (const one of sessions) one.want(routesOf(one.neighbor).stay)
   })
   let missing = 0
   await session.until("withdrawn after End-of-RIB", () => {
@@ -137,7 +137,7 @@ const gracefulShutdown = "65535:0"
 
 /** Checks that routes are deprioritized before shutdown, by community or by local preference. */
 async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promise<Outcome> {
-  const [prefix] = prefixesOf(session.neighbour).stay
+  const [prefix] = prefixesOf(session.neighbor).stay
   await testbed.once("shutdown", async () => void testbed.speakers.main.shutDown())
   await session.until("last choice", () => {
     const { communities = [], localPref } = session.route(prefix) ?? {}
@@ -148,10 +148,10 @@ async function gracefulShutdownRoutes(session: Session, testbed: Testbed): Promi
 }
 
 async function ownShutdownMessage(session: Session): Promise<Outcome> {
-  const { router, neighbour } = session
+  const { router, neighbor } = session
   if (router.name === "GoBGP") return { lacks: "peer has no command that shows them" }
   await session.until("the speaker's shutdown message", () =>
-    router.describe(neighbour).includes("speaker is shutting down"),
+    router.describe(neighbor).includes("speaker is shutting down"),
   )
   return works
 }
@@ -160,7 +160,7 @@ async function ownShutdownMessage(session: Session): Promise<Outcome> {
 async function hardReset(session: Session, testbed: Testbed): Promise<Outcome> {
   const { notifications } = session.report()?.negotiated?.restart ?? {}
   await testbed.once("end", async () => testbed.speakers.restart.want())
-  const { stay } = prefixesOf(session.neighbour)
+  const { stay } = prefixesOf(session.neighbor)
   await session.until("gone", () => stay.every((prefix) => session.route(prefix) === undefined), 15_000)
   return notifications === true
     ? works

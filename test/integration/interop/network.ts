@@ -85,7 +85,7 @@ export function addSite(): Site {
   }
 }
 
-/** The router's and the speaker's address on each unnumbered link. FRR needs a different one for each neighbour. */
+/** The router's and the speaker's address on each unnumbered link. FRR needs a different one for each neighbor. */
 export const linkLocals = { external: ["fe80::2", "fe80::1"], internal: ["fe80::12", "fe80::11"] } as const
 
 function linkLocalOnly(namespace: string, link: keyof typeof linkLocals, { ours, theirs }: Site["devices"]["both"]) {

@@ -33,7 +33,7 @@ export interface Variant {
 }
 
 /** A session from the router's view, identified by the speaker's address. */
-export interface Neighbour extends Variant {
+export interface Neighbor extends Variant {
   readonly name: string
   readonly variant: string
   readonly internal: boolean
@@ -64,24 +64,24 @@ export interface SeenRoute {
 
 export type RouterName = "BIRD" | "FRR" | "GoBGP"
 
-/** A real router in its own network namespace, with one neighbour per session. */
+/** A real router in its own network namespace, with one neighbor per session. */
 export interface Router {
   readonly name: RouterName
   readonly site: Site
   /** Returns the reason if the router does not support the variant. */
   lacks(variant: Variant): string | undefined
-  start(neighbours: readonly Neighbour[]): Promise<void>
+  start(neighbors: readonly Neighbor[]): Promise<void>
   /** Returns undefined if the router has no such route. */
   route(prefix: string): SeenRoute | undefined
   count(family: IpFamily): number
-  /** Sends a ROUTE-REFRESH to the neighbour. Omitted if the router has no command for it. */
-  requestRefresh?(neighbour: Neighbour): void
+  /** Sends a ROUTE-REFRESH to the neighbor. Omitted if the router has no command for it. */
+  requestRefresh?(neighbor: Neighbor): void
   /** Closes the session with a Shutdown Communication (RFC 8203). */
-  disable(neighbour: Neighbour, message: string): void
-  /** Returns the router's full output about the neighbour. */
-  describe(neighbour: Neighbour): string
-  /** Returns true if the router's BFD session with the neighbour is up. */
-  bfdUp?(neighbour: Neighbour): boolean
+  disable(neighbor: Neighbor, message: string): void
+  /** Returns the router's full output about the neighbor. */
+  describe(neighbor: Neighbor): string
+  /** Returns true if the router's BFD session with the neighbor is up. */
+  bfdUp?(neighbor: Neighbor): boolean
   signal(signal: NodeJS.Signals): void
   stop(): Promise<void>
 }

@@ -7,13 +7,13 @@ import { birdRouter } from "./bird.ts"
 import { frrRouter } from "./frr.ts"
 import { gobgpRouter } from "./gobgp.ts"
 import { addSite } from "./network.ts"
-import type { Neighbour, Router, RouterName, SeenRoute } from "./router.ts"
-import { desiredPeer, keyOf, names, neighbourOf, routesOf, type VariantName, variants } from "./variants.ts"
+import type { Neighbor, Router, RouterName, SeenRoute } from "./router.ts"
+import { desiredPeer, keyOf, names, neighborOf, routesOf, type VariantName, variants } from "./variants.ts"
 
 /** One session with one router, as passed to a feature's check. */
 export interface Session {
   readonly router: Router
-  readonly neighbour: Neighbour
+  readonly neighbor: Neighbor
   readonly internal: boolean
   report(): BgpSessionReport | undefined
   route(prefix: string): SeenRoute | undefined
@@ -28,10 +28,10 @@ let lastPollSlot = Promise.resolve()
 /** Spaces out router queries. They block this thread, which also has to deliver the speakers' messages. */
 const nextPollSlot = (): Promise<void> => (lastPollSlot = lastPollSlot.then(() => setTimeout(20)))
 
-export const pathOf = ({ router, neighbour }: Session) => ({
-  name: keyOf(router, neighbour),
-  peer: neighbour.theirAddress,
-  local: neighbour.ourAddress,
+export const pathOf = ({ router, neighbor }: Session) => ({
+  name: keyOf(router, neighbor),
+  peer: neighbor.theirAddress,
+  local: neighbor.ourAddress,
 })
 
 /**
@@ -56,51 +56,51 @@ export class Testbed {
       let index = 0
       for (const variant of names)
         for (const internal of [false, true]) {
-          const neighbour = neighbourOf(router, variant, internal, index)
-          if (neighbour === undefined) continue
+          const neighbor = neighborOf(router, variant, internal, index)
+          if (neighbor === undefined) continue
           index++
-          const session = this.#session(router, neighbour)
-          this.#sessions.set(keyOf(router, neighbour), session)
-          const { stay, go } = routesOf(neighbour)
-          this.#routes.set(keyOf(router, neighbour), [stay, go])
+          const session = this.#session(router, neighbor)
+          this.#sessions.set(keyOf(router, neighbor), session)
+          const { stay, go } = routesOf(neighbor)
+          this.#routes.set(keyOf(router, neighbor), [stay, go])
         }
     }
   }
 
-  #session(router: Router, neighbour: Neighbour): Session {
-    const key = keyOf(router, neighbour)
-    const report = (): BgpSessionReport | undefined => this.speakerOf(neighbour).session(key)
+  #session(router: Router, neighbor: Neighbor): Session {
+    const key = keyOf(router, neighbor)
+    const report = (): BgpSessionReport | undefined => this.speakerOf(neighbor).session(key)
     return {
       router,
-      neighbour,
-      internal: neighbour.internal,
+      neighbor,
+      internal: neighbor.internal,
       report,
       route: (prefix) => router.route(prefix),
       want: (...routes) => {
         this.#routes.set(key, routes)
-        this.publish(neighbour.gracefulRestart ? "restart" : "main")
+        this.publish(neighbor.gracefulRestart ? "restart" : "main")
       },
       until: (what, condition, boundMs = 90_000) =>
         until(
           `${key}: ${what}`,
           () => nextPollSlot().then(condition),
           boundMs,
-          () => JSON.stringify([report(), router.describe(neighbour)]),
+          () => JSON.stringify([report(), router.describe(neighbor)]),
         ),
     }
   }
 
-  speakerOf({ gracefulRestart }: Neighbour): Speaker {
+  speakerOf({ gracefulRestart }: Neighbor): Speaker {
     return this.speakers[gracefulRestart ? "restart" : "main"]
   }
 
   /** Sends the current set of peers and routes to a speaker. */
   publish(to: "main" | "restart"): void {
     const sessions = [...this.#sessions.values()]
-    const mine = sessions.filter(({ neighbour }) => this.speakerOf(neighbour) === this.speakers[to])
+    const mine = sessions.filter(({ neighbor }) => this.speakerOf(neighbor) === this.speakers[to])
     this.speakers[to].want(
-      ...mine.map(({ router, neighbour }) =>
-        desiredPeer(router, neighbour, this.#routes.get(keyOf(router, neighbour)) ?? []),
+      ...mine.map(({ router, neighbor }) =>
+        desiredPeer(router, neighbor, this.#routes.get(keyOf(router, neighbor)) ?? []),
       ),
     )
   }
@@ -108,7 +108,7 @@ export class Testbed {
   async start(): Promise<void> {
     await Promise.all(
       this.routers.map((router) =>
-        router.start([...this.#sessions.values()].flatMap((one) => (one.router === router ? [one.neighbour] : []))),
+        router.start([...this.#sessions.values()].flatMap((one) => (one.router === router ? [one.neighbor] : []))),
       ),
     )
     this.publish("main")
@@ -124,7 +124,7 @@ export class Testbed {
   }
 
   all(variant: VariantName): readonly Session[] {
-    return [...this.#sessions.values()].filter(({ neighbour }) => neighbour.variant === variant)
+    return [...this.#sessions.values()].filter(({ neighbor }) => neighbor.variant === variant)
   }
 
   /** Starts BFD for the sessions that use it, and forwards its path states to BGP. */

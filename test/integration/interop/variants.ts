@@ -1,7 +1,7 @@
 import type { DesiredBgpPeer, RouteGroup, BgpPeerSettings } from "../../../actors/session/messages.ts"
 import { omitUndefined } from "../../../common/omit-undefined.ts"
 import { linkLocals, type Site } from "./network.ts"
-import type { Neighbour, Router, Variant } from "./router.ts"
+import type { Neighbor, Router, Variant } from "./router.ts"
 
 const both = ["ipv4", "ipv6"] as const
 const plain: Variant = { families: ["ipv4"], over: "ipv4" }
@@ -48,12 +48,12 @@ const ourAsn = 4_200_000_000
 const routerAsn = 4_200_000_001
 
 /** Returns undefined if the variant does not apply to this router. */
-export function neighbourOf(
+export function neighborOf(
   router: Router,
   variant: VariantName,
   internal: boolean,
   index: number,
-): Neighbour | undefined {
+): Neighbor | undefined {
   const wanted: Variant = variants[variant]
   if ((internal && wanted.only === "external") || router.lacks(wanted) !== undefined) return undefined
   const theirAsn = wanted.theirAsn ?? routerAsn
@@ -80,7 +80,7 @@ function addresses(site: Site, { link, over }: Variant, internal: boolean) {
 }
 
 /** Returns the speaker's settings for the session. */
-export function sessionOf({ site }: Router, one: Neighbour): BgpPeerSettings {
+export function sessionOf({ site }: Router, one: Neighbor): BgpPeerSettings {
   const { devices } = site
   const unnumbered = one.link === "unnumbered"
   return omitUndefined({
@@ -101,8 +101,8 @@ export function sessionOf({ site }: Router, one: Neighbour): BgpPeerSettings {
   })
 }
 
-/** Returns prefixes that are unique to the neighbour: two permanent ones, and two that tests may withdraw. */
-export const prefixesOf = ({ index }: Neighbour) => {
+/** Returns prefixes that are unique to the neighbor: two permanent ones, and two that tests may withdraw. */
+export const prefixesOf = ({ index }: Neighbor) => {
   const hex = index.toString(16)
   return {
     stay: [`10.200.${index}.7/32`, `2001:db8:${hex}:7::1/128`],
@@ -110,7 +110,7 @@ export const prefixesOf = ({ index }: Neighbour) => {
   } as const
 }
 
-export function routesOf(one: Neighbour): { readonly stay: RouteGroup; readonly go: RouteGroup } {
+export function routesOf(one: Neighbor): { readonly stay: RouteGroup; readonly go: RouteGroup } {
   const { stay, go } = prefixesOf(one)
   return {
     stay: { localPref: 250, communities: ["65000:1", "65000:1:2", "rt:65000:7"], prefixes: stay },
@@ -118,9 +118,9 @@ export function routesOf(one: Neighbour): { readonly stay: RouteGroup; readonly 
   }
 }
 
-export const keyOf = ({ name }: Router, { name: neighbour }: Neighbour): string => `${name}_${neighbour}`
+export const keyOf = ({ name }: Router, { name: neighbor }: Neighbor): string => `${name}_${neighbor}`
 
-export const desiredPeer = (router: Router, one: Neighbour, routes: readonly RouteGroup[]): DesiredBgpPeer => ({
+export const desiredPeer = (router: Router, one: Neighbor, routes: readonly RouteGroup[]): DesiredBgpPeer => ({
   name: keyOf(router, one),
   session: sessionOf(router, one),
   routes,

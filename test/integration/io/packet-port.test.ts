@@ -114,7 +114,7 @@ live("opening a missing interface fails", async (t) => {
 
 live("joining a multicast group delivers its solicitations and sends an MLD report", async (t) => {
   const program = wire.start(portProgram)
-  await open(program, "neighbour-solicitation")
+  await open(program, "neighbor-solicitation")
   send(program, { kind: "join", hex: "3333ff00abcd" })
   await program.line<Line>(({ kind, outcome }) => kind === "joined" && outcome?.ok === true)
   t.regex(await wire.onHost("ip", "maddr", "show", "dev", "eth0"), /inet6 +ff02::1:ff00:abcd/)
@@ -140,8 +140,8 @@ live("fifty terminated workers leave no descriptor open", async (t) => {
 const payloads = [
   ["arp", "08060001080006040001"],
   ["arp-claim", "08060001080006040002"],
-  ["neighbour-solicitation", `86dd6000000000203aff${"00".repeat(32)}87`],
-  ["neighbour-advertisement", `86dd6000000000203aff${"00".repeat(32)}88`],
+  ["neighbor-solicitation", `86dd6000000000203aff${"00".repeat(32)}87`],
+  ["neighbor-advertisement", `86dd6000000000203aff${"00".repeat(32)}88`],
 ] as const
 
 live("frames tagged for an unknown VLAN are dropped, and priority-tagged frames pass", async (t) => {

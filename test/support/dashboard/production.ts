@@ -140,7 +140,7 @@ export const productionHistory: readonly HistoryEntryWithSource[] = [
       type: "session-down",
       peer: "tor-b",
       address: "192.0.2.2",
-      reasons: "hold timer expired",
+      reason: "hold timer expired",
     }),
   ),
   ...liveNodes.slice(2).map(

@@ -1,7 +1,7 @@
 /** Minimal CRDs of frr-k8s, with their defaults. */
 const open = { type: "object", "x-kubernetes-preserve-unknown-fields": true } as const
 const allowed = { ...open, properties: { mode: { type: "string", default: "filtered" } } }
-const neighbour = {
+const neighbor = {
   ...open,
   properties: {
     disableMP: { type: "boolean", default: false },
@@ -9,7 +9,7 @@ const neighbour = {
     toAdvertise: { ...open, properties: { allowed } },
   },
 }
-const router = { ...open, properties: { neighbors: { type: "array", items: neighbour } } }
+const router = { ...open, properties: { neighbors: { type: "array", items: neighbor } } }
 const bgp = { ...open, properties: { routers: { type: "array", items: router } } }
 const spec = { ...open, properties: { bgp } }
 

@@ -49,7 +49,7 @@ export class Model {
   readonly options: ModelOptions
   readonly nodes: readonly ModelNode[]
   readonly switch: SimulatedSwitch
-  /** The neighbour cache of a router. Its entries do not expire within a run. */
+  /** The neighbor cache of a router. Its entries do not expire within a run. */
   readonly cache = new Map<string, string>()
   readonly events: (LivenessEvent & { readonly at: string; readonly atMs: number })[] = []
   readonly byMac: ReadonlyMap<string, ModelNode>
@@ -128,7 +128,7 @@ export class Model {
         this.transmit(() => to.run(receive))
   }
 
-  sendNeighbourPacket(from: ModelNode, type: ArpOrNdpPacket["type"], ip: Ip, to?: string): void {
+  sendNeighborPacket(from: ModelNode, type: ArpOrNdpPacket["type"], ip: Ip, to?: string): void {
     const { mac } = from
     this.tap?.(from, { type, ip, mac }, to)
     if (!from.canSend) return
@@ -142,7 +142,7 @@ export class Model {
     for (const receiver of receivers ?? [to])
       this.deliver(from, receiver, (segment, node) => {
         if (type !== "request") segment.onClaim({ ip, mac, gratuitous: type === "announcement" })
-        else if (node.answers(ip)) this.sendNeighbourPacket(node, "reply", ip, mac)
+        else if (node.answers(ip)) this.sendNeighborPacket(node, "reply", ip, mac)
       })
     if (type !== "announcement" || from.side !== 0) return
     // Heartbeats must not change which announcements are lost, or two runs of a seed could not be compared.
@@ -295,13 +295,13 @@ export class ModelNode implements SegmentLivenessEnvironment {
   }
 
   resolve(ip: Ip, mac: string | undefined): "sent" {
-    this.#model.sendNeighbourPacket(this, "request", ip, mac)
+    this.#model.sendNeighborPacket(this, "request", ip, mac)
     return "sent"
   }
 
   announce(ip: Ip, how: "burst" | "once"): void {
     const send = () => {
-      for (let i = ip.includes(":") ? 1 : 2; i > 0; i--) this.#model.sendNeighbourPacket(this, "announcement", ip)
+      for (let i = ip.includes(":") ? 1 : 2; i > 0; i--) this.#model.sendNeighborPacket(this, "announcement", ip)
     }
     if (how === "once") return send()
     const burst = { left: 5 }

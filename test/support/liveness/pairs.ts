@@ -124,7 +124,7 @@ interface Sample {
   readonly best: number
 }
 
-/** A router with a neighbour cache, and a client that has no entry yet. */
+/** A router with a neighbor cache, and a client that has no entry yet. */
 const clients = ["cached", "uncached"] as const
 
 function sample(model: Model, ip: Ip, client: (typeof clients)[number], best: number): Sample {

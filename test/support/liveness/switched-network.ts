@@ -1,4 +1,4 @@
-// Whole speakers behind a managed switch, and a client with a neighbour cache. All frames are real ARP, NDP and heartbeats.
+// Whole speakers behind a managed switch, and a client with a neighbor cache. All frames are real ARP, NDP and heartbeats.
 import { buildArpRequestFrame, decodeArpIpMacBinding } from "../../../protocols/arp/claim.ts"
 import { respondToArp } from "../../../protocols/arp/respond.ts"
 import { formatMac, parseMac } from "../../../protocols/ethernet/mac.ts"
@@ -21,7 +21,7 @@ export interface NetworkOptions extends Options {
   readonly second?: "card" | "vlan"
 }
 
-const claimFrames = { ipv4: "arp-claim", ipv6: "neighbour-advertisement" } as const
+const claimFrames = { ipv4: "arp-claim", ipv6: "neighbor-advertisement" } as const
 
 /** Returns undefined for a heartbeat. */
 function parse(frame: Uint8Array): (ArpOrNdpPacket & { readonly ip: Ip }) | undefined {

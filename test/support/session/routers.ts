@@ -194,7 +194,7 @@ export class Frr {
     this.link = link
     const { asn, peerAsn, families = ["ipv4"], over = "ipv4", extra = "", connectTo, unnumbered } = options
     const ours = unnumbered ? "up0" : over === "ipv4" ? link.ours : link.ours6
-    const neighbour = unnumbered
+    const neighbor = unnumbered
       ? ` neighbor ${ours} interface remote-as external`
       : ` neighbor ${ours} remote-as ${peerAsn}
  neighbor ${ours} ${connectTo === undefined ? "passive" : `port ${connectTo}`}`
@@ -209,7 +209,7 @@ export class Frr {
  bgp router-id ${link.theirs}
  no bgp ebgp-requires-policy
  no bgp default ipv4-unicast
-${neighbour}
+${neighbor}
  neighbor ${ours} timers connect 2
  ${extra}
 ${activated.join("\n")}
@@ -264,8 +264,8 @@ export class GoBgp {
   constructor(
     link: Link,
     options: Pick<BirdOptions, "asn" | "peerAsn" | "holdSeconds" | "families" | "over" | "connectTo"> & {
-      /** Lines of the neighbour's own configuration. */
-      readonly neighbour?: string
+      /** Lines of the neighbor's own configuration. */
+      readonly neighbor?: string
     },
   ) {
     this.link = link
@@ -284,7 +284,7 @@ export class GoBgp {
   [neighbors.config]
     neighbor-address = "${options.over === "ipv6" ? link.ours6 : link.ours}"
     peer-as = ${options.peerAsn}
-    ${options.neighbour ?? ""}
+    ${options.neighbor ?? ""}
   [neighbors.timers.config]
     connect-retry = 2
     idle-hold-time-after-reset = 1

@@ -326,7 +326,7 @@ export class Fleet {
       })
     const open: PacketSocketApi["open"] = (at, on) => {
       const opened = environment.packets.open(at, on)
-      if (!opened.ok || (at.frames !== "arp" && at.frames !== "neighbour-solicitation")) return opened
+      if (!opened.ok || (at.frames !== "arp" && at.frames !== "neighbor-solicitation")) return opened
       listeners.add(on)
       const { value } = opened
       return {

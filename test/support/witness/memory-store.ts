@@ -9,7 +9,7 @@ export class MemoryWitness {
   readonly #nowMs: () => number
   readonly #claims = new Map<string, Map<string, SplitBrainWitnessClaim>>()
   readonly #epochs = new Map<string, number>()
-  /** The behaviour of an exchange. By default it is answered at once. */
+  /** The behavior of an exchange. By default it is answered at once. */
   mode: "answers" | "refuses" | "hangs" = "answers"
   exchanges = 0
 

@@ -22,7 +22,7 @@ interface BodySpec extends Json {
   readonly ipFamilies: unknown
   readonly ipFamilyPolicy: unknown
   readonly keyed: unknown
-  readonly colour: unknown
+  readonly color: unknown
   readonly size: unknown
   readonly wrong: unknown
 }

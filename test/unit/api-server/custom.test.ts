@@ -14,7 +14,7 @@ const schema = {
   required: ["size"],
   properties: {
     size: { type: "integer", format: "int32", minimum: 1, maximum: 10 },
-    colour: { type: "string", enum: ["red", "blue"], default: "red" },
+    color: { type: "string", enum: ["red", "blue"], default: "red" },
     code: { type: "string", pattern: "^[a-z]+$", minLength: 2, maxLength: 4 },
     address: { type: "string", format: "ipv4" },
     tags: { type: "array", minItems: 1, maxItems: 2, items: { type: "string" }, "x-kubernetes-list-type": "set" },
@@ -51,8 +51,8 @@ const invalidCases: readonly (readonly [spec: Json, field: string, reason: strin
     "Invalid value: 11: spec.size in body should be less than or equal to 10",
   ],
   [
-    { size: 1, colour: "green" },
-    "spec.colour",
+    { size: 1, color: "green" },
+    "spec.color",
     "FieldValueNotSupported",
     'Unsupported value: "green": supported values: "red", "blue"',
   ],
@@ -106,9 +106,9 @@ test("the schema applies defaults, pruning, preserved unknown fields and int-or-
     things,
     thing("a", { size: 1, unknown: 1, amount: "5%", open: { any: [1] }, nested: {} }),
   )
-  t.deepEqual(body.spec, { size: 1, colour: "red", amount: "5%", open: { any: [1] }, nested: { on: true } })
-  const nulls = await http.merge(`${things}/a`, { spec: { nested: { on: null }, colour: null } })
-  t.is(nulls.body.spec.colour, "red")
+  t.deepEqual(body.spec, { size: 1, color: "red", amount: "5%", open: { any: [1] }, nested: { on: true } })
+  const nulls = await http.merge(`${things}/a`, { spec: { nested: { on: null }, color: null } })
+  t.is(nulls.body.spec.color, "red")
   t.is(nulls.body.spec.nested.on, true)
 })
 

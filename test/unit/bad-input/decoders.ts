@@ -109,7 +109,7 @@ export const targets: readonly Target[] = [
     try: (bytes) => shaped(decodeArpIpMacBinding(bytes)),
   },
   {
-    name: "neighbour solicitations",
+    name: "neighbor solicitations",
     good: [
       buildNeighborSolicitationFrame({ ...request6, to: undefined }),
       buildNeighborSolicitationFrame({ ...request6, to: ours }),
@@ -118,7 +118,7 @@ export const targets: readonly Target[] = [
     try: (bytes) => checkReply(respondToNdp(bytes, ours, answers), bytes),
   },
   {
-    name: "neighbour advertisements",
+    name: "neighbor advertisements",
     good: [buildUnsolicitedAdvertisementFrame(clientMac, vip6)],
     maxBytes: 160,
     try: (bytes) => shaped(decodeNdpIpMacBinding(bytes)),

@@ -1,4 +1,4 @@
-// Tests a ring among hostile or misconfigured neighbours. Their packets are dropped and counted, and the ring keeps working.
+// Tests a ring among hostile or misconfigured neighbors. Their packets are dropped and counted, and the ring keeps working.
 import test from "ava"
 import { gossipActor } from "../../../cluster/gossip.ts"
 import type { GossipConfig } from "../../../cluster/gossip-config.ts"

@@ -93,7 +93,7 @@ const eth0 = (more: Partial<ObservedInterface> = {}): ObservedInterface => ({
 
 const interfaces = (...seen: ObservedInterface[]): ProbeObservationsByName["interfaces"] => ({
   interfaces: seen.length === 0 ? [eth0()] : seen,
-  neighbours: [],
+  neighbors: [],
 })
 
 const returnPath = (accepts: boolean, drops = 0): ProbeObservationsByName["returnPath"] => ({
@@ -529,9 +529,9 @@ const speakerReports: readonly (readonly [string, DiagnosisCause, string])[] = [
   ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost on the way`],
   ["NotAnswering", "leader-does-not-reply", `${leader} gets the ARP requests and does not answer them`],
 ]
-for (const [reason, cause, reasons] of speakerReports)
+for (const [reason, cause, detail] of speakerReports)
   test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
-    const message = `default/web does not answer at ${address}: ${reasons}`
+    const message = `default/web does not answer at ${address}: ${detail}`
     const status = {
       ...getObjectAt(web, "status"),
       conditions: [{ type: "troupe.dev/Reachable", status: "False", reason, message }],

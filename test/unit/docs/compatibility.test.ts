@@ -12,7 +12,7 @@ test("every test file that the page names exists", (t) => {
   t.deepEqual(missing, [])
 })
 
-test("every rule states Troupe's behaviour and names a test, unless it is not implemented", (t) => {
+test("every rule states Troupe's behavior and names a test, unless it is not implemented", (t) => {
   t.true(rows.length > 80)
   for (const row of rows) {
     const cells = row.split(" | ").map((cell) => cell.replaceAll("|", "").trim())

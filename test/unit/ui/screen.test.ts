@@ -55,7 +55,7 @@ test("untrusted text cannot move the cursor or add lines", (t) => {
     { model: model([wrong], { readErrors: ["services:\nforbidden"], cluster: "\x1b]0;x\x07prod" }), events },
     initialTerminalViewState,
     usual,
-  ).map(stripColours)
+  ).map(stripColors)
   t.is(lines.length, usual.rows)
   t.deepEqual(
     lines.filter((line) => /\p{Cc}/u.test(line)),
@@ -63,8 +63,8 @@ test("untrusted text cannot move the cursor or add lines", (t) => {
   )
 })
 
-/** Strips only colour sequences, so that any other control character remains. */
-const stripColours = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, "")
+/** Strips only color sequences, so that any other control character remains. */
+const stripColors = (line: string): string => line.replaceAll(/\p{Cc}\[\d+m/gu, "")
 
 test("scrolling stops at the end of the list, and one key moves back", (t) => {
   const many = model(Array.from({ length: 60 }, (_, i) => service(`web-${i + 10}`)))

@@ -63,7 +63,7 @@ test("a take-over is shown before its status object is written", (t) => {
   const moves = new Layer2FailoverTracker(() => undefined)
   const objects = [speaker("node-1", false), addressed, status("ServiceL2Status", { node: "node-1" })]
   const by = { component: "speaker", by: "node-2" } as const
-  moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reasons: "it died" }])
+  moves.record([{ ...by, atMs: 1, type: "taken-over", ips: ["192.0.2.200"], from: "node-1", reason: "it died" }])
   t.like(seen(objects, moves.answering), { layer2: ["node-2"], takeoverReason: "it died", problem: undefined })
   moves.record([{ ...by, atMs: 2, type: "handed-back", ips: ["192.0.2.200"], to: "node-1" }])
   t.deepEqual(seen(objects, moves.answering)?.layer2, ["node-1"])

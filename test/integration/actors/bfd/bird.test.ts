@@ -20,7 +20,7 @@ test.after.always(async () => {
 const direct: BfdSessionId = { peer: address.client, multihop: false }
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 3 }
 const interval = 'interface "eth0" { interval 50 ms; multiplier 3; };'
-const neighbour = `neighbor ${address.host} dev "eth0";`
+const neighbor = `neighbor ${address.host} dev "eth0";`
 const isUp = ({ state }: { readonly state: string }): boolean => state === "up"
 const isUnblocked = (line: unknown): boolean => (line as { readonly kind?: string }).kind === "unblocked"
 const isDown = ({ state }: { readonly state: string }): boolean => state !== "up"
@@ -33,7 +33,7 @@ const slackMs = 700
 
 live("single-hop: the session negotiates intervals, detects link and peer loss in time, and recovers", async (t) => {
   const net = network("one")
-  const bird = await net.bird("client", `${interval} ${neighbour}`)
+  const bird = await net.bird("client", `${interval} ${neighbor}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const first = await net.settled(direct)
   t.is(first.transmitIntervalMs, 50)
@@ -75,7 +75,7 @@ live("single-hop: the session negotiates intervals, detects link and peer loss i
 
 live("a 50 ms × 3 session does not flap while the main thread is blocked for ten seconds", async (t) => {
   const net = network("block")
-  await net.bird("client", `${interval} ${neighbour}`)
+  await net.bird("client", `${interval} ${neighbor}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   await net.settled(direct)
   // A virtual machine may be paused for more than three intervals, so allow up to three attempts.
@@ -97,7 +97,7 @@ live("a 50 ms × 3 session does not flap while the main thread is blocked for te
 
 live("a session with a 10 ms interval stays up", async (t) => {
   const net = network("fast")
-  await net.bird("client", `interface "eth0" { interval 10 ms; multiplier 50; }; ${neighbour}`)
+  await net.bird("client", `interface "eth0" { interval 10 ms; multiplier 50; }; ${neighbor}`)
   const fast = { transmitInterval: 10, receiveInterval: 10, detectMultiplier: 50 }
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: fast }] })
   const before = await net.settled(direct, 300)
@@ -108,7 +108,7 @@ live("a session with a 10 ms interval stays up", async (t) => {
 
 live("a Poll Sequence changes the local and remote intervals without a flap", async (t) => {
   const net = network("poll")
-  const bird = await net.bird("client", `interface "eth0" { interval 50 ms; multiplier 10; }; ${neighbour}`)
+  const bird = await net.bird("client", `interface "eth0" { interval 50 ms; multiplier 10; }; ${neighbor}`)
   const patient = { ...profile, detectMultiplier: 10 }
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.settled(direct)
@@ -116,7 +116,7 @@ live("a Poll Sequence changes the local and remote intervals without a flap", as
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: slower }] })
   await net.reached(direct, (it) => it.transmitIntervalMs === 200 && it.detectionTimeMs === 10 * 120)
   t.truthy(await until(() => /\s0\.120\s+4\.000/.test(bird.query("show", "bfd", "sessions"))))
-  bird.configure(`interface "eth0" { interval 300 ms; multiplier 15; }; ${neighbour}`)
+  bird.configure(`interface "eth0" { interval 300 ms; multiplier 15; }; ${neighbor}`)
   await net.reached(direct, (it) => it.transmitIntervalMs === 300 && it.detectionTimeMs === 15 * 300)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const last = await net.reached(direct, (it) => it.remote?.transmitInterval === 300)
@@ -125,7 +125,7 @@ live("a Poll Sequence changes the local and remote intervals without a flap", as
 
 live("removal and shutdown send AdminDown, and a restored session comes up", async (t) => {
   const net = network("admin")
-  const bird = await net.bird("client", `${interval} ${neighbour} neighbor ${address.host6} dev "eth0";`)
+  const bird = await net.bird("client", `${interval} ${neighbor} neighbor ${address.host6} dev "eth0";`)
   const six: BfdSessionId = { peer: address.client6, multihop: false }
   const both = [direct, six].map((id) => ({ ...id, profile }))
   const shows = (pattern: RegExp) => until(() => pattern.test(bird.query("show", "bfd", "sessions")))
@@ -147,7 +147,7 @@ live("removal and shutdown send AdminDown, and a restored session comes up", asy
 
 live("after a local pause, the diagnostic is that the peer signaled Down", async (t) => {
   const net = network("pause")
-  const bird = await net.bird("client", `${interval} ${neighbour}`)
+  const bird = await net.bird("client", `${interval} ${neighbor}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const before = await net.settled(direct)
   process.kill(net.speaker.pid, "SIGSTOP")
@@ -198,7 +198,7 @@ live("multihop: the session uses port 4784 and enforces the minimum TTL", async 
 
 live("the session recovers from a killed thread or actor without leaking a socket", async (t) => {
   const net = network("kill")
-  await net.bird("client", `${interval} ${neighbour}`)
+  await net.bird("client", `${interval} ${neighbor}`)
   net.send({ kind: "sessions", sessions: [{ ...direct, profile }] })
   const { counters } = await net.settled(direct)
   const snapshots = () => net.speaker.lines.filter((line) => (line as Snapshot).kind === "snapshot") as Snapshot[]
@@ -237,7 +237,7 @@ socket.bind(0, "${address.client}", () => {
 
 live("a flood of unmatched packets is dropped and counted, and the session stays up", async (t) => {
   const net = network("flood")
-  await net.bird("client", `interface "eth0" { interval 300 ms; multiplier 10; }; ${neighbour}`)
+  await net.bird("client", `interface "eth0" { interval 300 ms; multiplier 10; }; ${neighbor}`)
   const patient = { transmitInterval: 300, receiveInterval: 300, detectMultiplier: 10 }
   net.send({ kind: "sessions", sessions: [{ ...direct, profile: patient }] })
   const before = await net.settled(direct, 5)

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
-import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { frrSidecar } from "../../../support/prerequisites.ts"
 import { requires } from "../../../support/requires.ts"

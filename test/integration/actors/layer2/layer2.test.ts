@@ -107,7 +107,7 @@ live("a client's kernel reaches a service address of both families", async (t) =
   t.regex(await wire.onClient("ip", "neigh", "show", vip6), new RegExp(`lladdr ${Wire.hostMac}`))
 })
 
-live("a new address is announced by request and reply, and a neighbour updates its cached MAC", async (t) => {
+live("a new address is announced by request and reply, and a neighbor updates its cached MAC", async (t) => {
   const stale = ["lladdr", "02:00:00:00:00:ee", "dev", "eth0", "nud", "stale"]
   for (const ip of [vip, vip6]) await wire.onClient("ip", "neigh", "replace", ip, ...stale)
   const tcpdump = wire.watch("sh", "-c", "exec tcpdump -l -n -e -i eth0 'arp or icmp6[0] = 136' 2>&1")

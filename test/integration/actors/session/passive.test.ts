@@ -95,7 +95,7 @@ for (const [title, extra, settings, over] of [
 test("a passive session with a password accepts GoBGP", (t) =>
   theyConnect(
     t,
-    (link, connectTo) => new GoBgp(link, { ...external, connectTo, neighbour: `auth-password = "${password}"` }),
+    (link, connectTo) => new GoBgp(link, { ...external, connectTo, neighbor: `auth-password = "${password}"` }),
     { password },
   ))
 

@@ -19,7 +19,7 @@ live("an unnumbered FRR discovers the speaker by Router Advertisements, and acce
     Object.entries(networkInterfaces()).find(([, all]) => all?.some(({ address }) => address === link.ours6)) ?? []
   const linkLocal = (): string =>
     networkInterfaces()[device]?.find(({ address }) => address.startsWith("fe80:"))?.address ?? "none"
-  // With an IPv4 address in a /30, FRR would derive its neighbour's address and ignore Router Advertisements.
+  // With an IPv4 address in a /30, FRR would derive its neighbor's address and ignore Router Advertisements.
   execFileSync("ip", ["-n", link.namespace, "addr", "del", `${link.theirs}/30`, "dev", "up0"])
   const frr = new Frr(link, { asn: 64513, peerAsn: 64512, families: ["ipv4", "ipv6"], unnumbered: true })
   await frr.start()

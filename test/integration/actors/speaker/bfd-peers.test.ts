@@ -16,7 +16,7 @@ test.after.always(async () => {
   for (const each of networks) await each.down()
 })
 
-/** A detection time of half a second tolerates a busy machine. These tests check behaviour, not speed. */
+/** A detection time of half a second tolerates a busy machine. These tests check behavior, not speed. */
 const profile = { transmitInterval: 50, receiveInterval: 50, detectMultiplier: 10 }
 const linkLocal = { host: "fe80::ff:fe00:a", client: "fe80::ff:fe00:b" }
 const prefix = "203.0.113.10/32"

@@ -7,6 +7,6 @@ const { descriptors, interfaceIndex } = workerData as { descriptors: SharedArray
 const port = createPacketSocketApi(createPollLoop(descriptors))
 const on = { frame: () => {}, error: () => {} }
 const arp = port.open({ interfaceIndex, frames: "arp" }, on)
-const ndp = port.open({ interfaceIndex, frames: "neighbour-solicitation" }, on)
+const ndp = port.open({ interfaceIndex, frames: "neighbor-solicitation" }, on)
 const joined = ndp.ok && ndp.value.joinGroup(Uint8Array.of(0x33, 0x33, 0xff, 0, 0, 1)).ok
 parentPort?.postMessage(arp.ok && joined, [])

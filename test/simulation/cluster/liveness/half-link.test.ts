@@ -1,4 +1,4 @@
-// Tests a link that works in only one direction. The node behind it loses its addresses at once. Neighbours accept the latest
+// Tests a link that works in only one direction. The node behind it loses its addresses at once. Neighbors accept the latest
 // announcement, so the node's own announcements matter too.
 import test from "ava"
 import { decodeArpIpMacBinding } from "../../../../protocols/arp/claim.ts"
@@ -11,9 +11,9 @@ const addresses = Array.from({ length: 12 }, (_, i) => ip(`192.0.2.${10 + i}`))
 const half = "charlie"
 
 /** A host on the segment, and its ARP cache. */
-function neighbour(it: Cluster): ReadonlyMap<Ip, string> {
+function neighbor(it: Cluster): ReadonlyMap<Ip, string> {
   const cache = new Map<Ip, string>()
-  const { packets } = it.sim.environment("neighbour", { addresses: ["10.0.0.101"] })
+  const { packets } = it.sim.environment("neighbor", { addresses: ["10.0.0.101"] })
   const links = packets.interfaces()
   if (!links.ok || links.value[0] === undefined) throw new Error("no interface")
   packets.open(
@@ -29,7 +29,7 @@ function neighbour(it: Cluster): ReadonlyMap<Ip, string> {
   return cache
 }
 
-/** Returns how long the neighbour sends each address's traffic to the half-connected node. */
+/** Returns how long the neighbor sends each address's traffic to the half-connected node. */
 async function misled(it: Cluster, cache: ReadonlyMap<Ip, string>, mac: string, ms: number): Promise<number[]> {
   const tookMs = addresses.map(() => 0)
   for (const endMs = it.sim.nowMs() + ms; it.sim.nowMs() < endMs; await it.sim.runFor(100))
@@ -45,12 +45,12 @@ const directions = {
 for (const [what, cut] of Object.entries(directions))
   test(`a node whose link ${what} loses its addresses at once, and never holds another for long`, async (t) => {
     const it = cluster(1, { hosts: 4, addresses })
-    const cache = neighbour(it)
+    const cache = neighbor(it)
     await it.settled()
     await it.sim.runFor(10_000)
     const mac = cache.get(addresses[0] as Ip) ?? ""
     t.deepEqual(await it.client.resolve(addresses[0] as Ip, it.sim), [half])
-    for (const other of [...it.hosts, "client", "neighbour"]) if (other !== half) cut(it, other)
+    for (const other of [...it.hosts, "client", "neighbor"]) if (other !== half) cut(it, other)
     const first = await misled(it, cache, mac, 2_000)
     t.true(Math.max(...first) <= 500, `for ${first.join(", ")} ms`)
     // Once its gossip declares all others dead, a node that cannot receive announces their addresses. The others contradict

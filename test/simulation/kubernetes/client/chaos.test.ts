@@ -22,7 +22,7 @@ test("the cache converges despite failures, and each object's events arrive in o
         cluster,
         collection: serviceCollection,
         time,
-        keep: (object) => ["uid", "colour"].map((name) => asString(getObjectAt(object, "metadata")[name])).join(),
+        keep: (object) => ["uid", "color"].map((name) => asString(getObjectAt(object, "metadata")[name])).join(),
         on: {
           changed(key, value) {
             const before = delivered.get(key)
@@ -44,7 +44,7 @@ test("the cache converges despite failures, and each object's events arrive in o
       for (const [what, n] of actions) {
         const name = `s${n}`
         const uid = api.objects(all).find(({ metadata }) => metadata.name === name)?.metadata["uid"] ?? `uid-${++count}`
-        const object = { metadata: { name, namespace: "shop", uid, colour: `${++count}` } }
+        const object = { metadata: { name, namespace: "shop", uid, color: `${++count}` } }
         const isWatch = ({ url }: { url: URL }) => url.searchParams.has("watch")
         if (what === "put") api.put(all, object)
         if (what === "remove") api.remove(all, name)
@@ -70,7 +70,7 @@ test("the cache converges despite failures, and each object's events arrive in o
       const store = () =>
         api
           .objects(all)
-          .map(({ metadata }) => `shop/${metadata.name}=${[metadata["uid"], metadata["colour"]].join()}`)
+          .map(({ metadata }) => `shop/${metadata.name}=${[metadata["uid"], metadata["color"]].join()}`)
           .sort()
           .join(" ")
       const copy = () =>

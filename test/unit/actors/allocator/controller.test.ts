@@ -392,7 +392,7 @@ test("pool counters and the configuration's validity are reported", async (t) =>
 
 test("a label change on a Namespace or Service updates pool eligibility", async (t) => {
   const forRed = { namespaceSelectors: [{ matchLabels: { team: "red" } }] }
-  const forBlue = { serviceSelectors: [{ matchLabels: { colour: "blue" } }] }
+  const forBlue = { serviceSelectors: [{ matchLabels: { color: "blue" } }] }
   const { api, addresses, system } = startController({
     red: { addresses: ["10.0.0.0/30"], serviceAllocation: forRed },
     blue: { addresses: ["10.0.1.0/30"], serviceAllocation: forBlue },
@@ -401,7 +401,7 @@ test("a label change on a Namespace or Service updates pool eligibility", async 
   await until(() => api.events.some(({ reason }) => reason === "AllocationFailed"))
   api.configure({ namespaces: [{ name: "ns", labels: { team: "red" } }] })
   await until(() => addresses("ns/web") === "10.0.0.0")
-  api.changeService("ns/web", { labels: { colour: "blue" } })
+  api.changeService("ns/web", { labels: { color: "blue" } })
   // A Service moves when its pool no longer admits it, not when a better pool appears.
   const others = { name: "other", labels: { team: "red" } }
   api.configure({ namespaces: [{ name: "ns", labels: {} }, others] })

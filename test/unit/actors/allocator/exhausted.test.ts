@@ -32,7 +32,7 @@ const state = (...exhausted: string[]) => ({
 const refusal = (pool: string, free: readonly IpFamily[] = []): AllocationReason => ({
   kind: "pool-skipped",
   pool,
-  reasons: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
+  cause: { kind: "pool-exhausted", pool, wanted: ["ipv4"], free },
 })
 
 test("the cached refusal equals the pool's own", (t) => {

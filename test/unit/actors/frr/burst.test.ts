@@ -1,5 +1,5 @@
 import test from "ava"
-import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { ApiServerClient } from "../../../../kubernetes/client/cluster.ts"
 import type { Informer, InformerListener } from "../../../../kubernetes/client/informer.ts"
 import { createFrrK8sBackend } from "../../../../kubernetes/client/frr-k8s.ts"

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from "ava"
-import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import type { FrrStatus } from "../../../../config/frr-host.ts"
 import { getObjectAt } from "../../../../kubernetes/client/json.ts"

@@ -1,5 +1,5 @@
 import test from "ava"
-import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { toFrrConfigurationSpec } from "../../../../protocols/frr/object.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
@@ -8,7 +8,7 @@ const specOf = (...peers: DesiredBgpPeer[]) =>
   toFrrConfigurationSpec(buildFrrConfiguration(peers).configuration, "node-a")
 const nodeSelector = { matchLabels: { "kubernetes.io/hostname": "node-a" } }
 
-test("one neighbour and one Service give the same object as MetalLB", (t) => {
+test("one neighbor and one Service give the same object as MetalLB", (t) => {
   const { timers: _, ...frr } = exampleRouter.frr ?? { myASN: 64512, bfdProfiles: [] }
   t.deepEqual(specOf({ ...exampleRouter, frr }), {
     nodeSelector,
@@ -39,7 +39,7 @@ test("without a peer, the object has only the node selector and an empty bgp", (
   t.deepEqual(specOf(), { nodeSelector, bgp: {} })
 })
 
-test("every neighbour field is set, except sourceAddress and localASN", (t) => {
+test("every neighbor field is set, except sourceAddress and localASN", (t) => {
   const spec = specOf({
     ...withSession(exampleRouter, {
       address: "eth1",
@@ -108,8 +108,8 @@ test("lists are sorted like Go strings, preferences numerically, and prefixes ar
     route(1000, ["100:1", "20:1"], "198.51.100.9/32", "198.51.100.10/32"),
     route(200, ["20:1", "1:2:3"], "198.51.100.7/32"),
   ]
-  const neighbour = specOf({ ...exampleRouter, routes }).bgp.routers?.[0]?.neighbors[0]?.toAdvertise
-  t.deepEqual(neighbour, {
+  const neighbor = specOf({ ...exampleRouter, routes }).bgp.routers?.[0]?.neighbors[0]?.toAdvertise
+  t.deepEqual(neighbor, {
     allowed: { prefixes: ["198.51.100.10/32", "198.51.100.7/32", "198.51.100.9/32"] },
     withLocalPref: [
       { localPref: 200, prefixes: ["198.51.100.7/32"] },

@@ -12,11 +12,11 @@ async function started(t: ExecutionContext, frr: SpeakerConfig["frr"] = { mode: 
   const it = await speakerWithFrr(frr)
   t.teardown(() => it.system.stop())
   const { frrHost } = it
-  const neighbours = () =>
+  const neighbors = () =>
     toFrrConfigurationSpec(frrHost.desired.at(-1) ?? { routers: [], bfdProfiles: [] }, "charlie").bgp.routers?.flatMap(
       (router) => router.neighbors,
     ) ?? []
-  return { ...it, neighbours }
+  return { ...it, neighbors }
 }
 
 const router: BGPPeerSpec = { myASN: 64500, peerASN: 64501, peerAddress: "10.0.0.254" }
@@ -25,11 +25,11 @@ test("peer and routes are configured together; the last neighbor is removed befo
   const it = await started(t)
   await it.change((cluster) => cluster.configure({ peers: [peerNamed("router", router)] }))
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
-  t.deepEqual(it.neighbours(), [
+  t.deepEqual(it.neighbors(), [
     { address: "10.0.0.254", asn: 64501, port: 179, toAdvertise: { allowed: { prefixes: ["192.0.2.1/32"] } } },
   ])
   await it.change((cluster) => cluster.configure({ peers: [] }))
-  t.deepEqual(it.frrHost.desired.at(-1), { routers: [{ asn: 64500, neighbours: [] }], bfdProfiles: [] })
+  t.deepEqual(it.frrHost.desired.at(-1), { routers: [{ asn: 64500, neighbors: [] }], bfdProfiles: [] })
   await it.pass(60_000)
   t.deepEqual(it.frrHost.desired.at(-1), { routers: [], bfdProfiles: [] })
 })
@@ -103,7 +103,7 @@ test("passwords are passed as text, from a Secret, or as a Secret reference", as
     const it = await started(t, { mode: "frr-k8s", secrets })
     const peers = [peerNamed("router", { ...router, ...spec })]
     await it.change((cluster) => cluster.configure({ peers, ...(known && { passwordSecrets: [secret] }) }))
-    const [{ password, passwordSecret } = {}] = it.neighbours()
+    const [{ password, passwordSecret } = {}] = it.neighbors()
     return { password, passwordSecret }
   }
   const [byText, byName] = [
@@ -123,11 +123,11 @@ test("passwords are passed as text, from a Secret, or as a Secret reference", as
 test("after any actor crashes, FRR gets the same complete configuration again", async (t) => {
   const it = await started(t)
   await it.change((cluster) => put(cluster, "web", "192.0.2.1"))
-  const before = it.neighbours()
+  const before = it.neighbors()
   const from = it.frrHost.desired.length
   for (const path of ["/speaker/bgp", "/speaker/peers", "/speaker/announcer"]) await it.kill(path)
   await it.pass(5_000)
   t.true(it.frrHost.desired.length > from)
   for (const configured of it.frrHost.desired.slice(from)) t.deepEqual(configured, it.frrHost.desired[from - 1])
-  t.deepEqual(it.neighbours(), before)
+  t.deepEqual(it.neighbors(), before)
 })

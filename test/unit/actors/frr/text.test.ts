@@ -1,5 +1,5 @@
 import test from "ava"
-import { buildFrrConfiguration } from "../../../../actors/frr/neighbours.ts"
+import { buildFrrConfiguration } from "../../../../actors/frr/neighbors.ts"
 import type { DesiredBgpPeer } from "../../../../actors/session/messages.ts"
 import { renderFrrConf } from "../../../../protocols/frr/text.ts"
 import { exampleRouter, withSession } from "../../../support/frr/examples.ts"
@@ -8,7 +8,7 @@ const options = { hostname: "node-a", logLevel: "informational" }
 const textOf = (...peers: DesiredBgpPeer[]): string =>
   renderFrrConf(buildFrrConfiguration(peers).configuration, options)
 
-test("one neighbour and one Service give the same file as MetalLB", (t) => {
+test("one neighbor and one Service give the same file as MetalLB", (t) => {
   t.is(
     textOf(exampleRouter),
     `log stdout informational
@@ -91,7 +91,7 @@ test("an unnumbered peer in a VRF is named after interface and VRF, and has both
     t.true(text.includes(`${line}\n`), line)
 })
 
-test("every setting of a neighbour has its line, in MetalLB's order", (t) => {
+test("every setting of a neighbor has its line, in MetalLB's order", (t) => {
   const peer: DesiredBgpPeer = {
     ...withSession(exampleRouter, {
       address: "fd00::1",
@@ -149,7 +149,7 @@ test("every setting of a neighbour has its line, in MetalLB's order", (t) => {
   )
 })
 
-test("an external IPv6 neighbour on the link has the connected check disabled", (t) => {
+test("an external IPv6 neighbor on the link has the connected check disabled", (t) => {
   const line = "neighbor fd00::1 disable-connected-check"
   const at = (session: Partial<DesiredBgpPeer["session"]>) =>
     textOf(withSession(exampleRouter, { address: "fd00::1", ...session })).includes(line)
@@ -165,7 +165,7 @@ test("well-known communities are written by name, as FRR shows them", (t) => {
   t.true(textOf({ ...exampleRouter, routes }).includes("  set community no-export additive\n"))
 })
 
-test("routes of a family that the neighbour lacks are omitted, and large communities are included", (t) => {
+test("routes of a family that the neighbor lacks are omitted, and large communities are included", (t) => {
   const text = textOf({
     ...exampleRouter,
     routes: [{ localPref: 0, communities: ["1:2:3"], prefixes: ["198.51.100.7/32", "fd01::7/128"] }],

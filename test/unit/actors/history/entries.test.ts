@@ -56,7 +56,7 @@ test("repeated entries are dropped after an actor restart, but recorded after a 
   t.truthy(list.add(announcementStart(1, "default/web", "192.0.2.1")))
   t.falsy(list.add(announcementStart(2, "default/web", "192.0.2.1")))
   t.truthy(list.add(announcementStart(3, "default/web", "192.0.2.7")), "another address is news")
-  const refused = (atMs: number, reasons: string): HistoryEntry => ({ atMs, type: "configuration-refused", reasons })
+  const refused = (atMs: number, reason: string): HistoryEntry => ({ atMs, type: "configuration-refused", reason })
   t.truthy(list.add(refused(4, "pool a overlaps")))
   t.falsy(list.add(refused(4, "pool a overlaps")))
   t.truthy(list.add(refused(4, "pool b overlaps")), "another reason, too")

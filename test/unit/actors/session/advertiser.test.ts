@@ -59,7 +59,7 @@ test("Router Advertisements are sent at once, three in six seconds, then every 7
   t.deepEqual(waits.slice(0, 2), [3_000, 3_000])
   const later = waits.slice(2)
   t.true(later.every((wait) => wait >= 7_500 && wait <= 10_000))
-  // Jitter keeps two neighbours that started together from staying in sync.
+  // Jitter keeps two neighbors that started together from staying in sync.
   t.true(new Set(later).size > 1)
   t.is(sent[0]?.[0], 134)
 })

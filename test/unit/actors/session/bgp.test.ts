@@ -112,7 +112,7 @@ test.serial(
         { localPref: 0, communities: ["65000:1", "65000:2"], sent: ["10.0.0.2/32"], waiting: [] },
       ],
       refused: [
-        { prefix: "10.0.0.3/32", reasons: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
+        { prefix: "10.0.0.3/32", reason: "community nonsense is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
       ],
     })
     const unknownPeer = await queryRoutes("missing")

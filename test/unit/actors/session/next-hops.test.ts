@@ -65,7 +65,7 @@ test("RFC 8950: IPv4 routes get an IPv6 next hop without an IPv4 address or on a
 test("loopback and link-local addresses are not used as a global next hop", (t) => {
   t.like(hops({ local: "127.0.0.1", peer: "127.0.0.1", addresses: ["127.0.0.1", "::1", "fe80::9"] }).ipv6, {
     kind: "unreachable",
-    reasons: "the interface has no global IPv6 address to use as the next hop",
+    reason: "the interface has no global IPv6 address to use as the next hop",
   })
 })
 
@@ -75,7 +75,7 @@ test("an unconfigured family is skipped silently, and one that the peer lacks gi
   })
   t.deepEqual(hops({ local: "192.0.2.1", peer: "192.0.2.2", addresses: all, agreed: ["ipv4"] }).ipv6, {
     kind: "unreachable",
-    reasons: "the peer does not support IPv6 unicast",
+    reason: "the peer does not support IPv6 unicast",
   })
 })
 

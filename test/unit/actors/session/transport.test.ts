@@ -19,7 +19,7 @@ for (const [more, want] of [
   [{ password: "x" }, { md5Password: "x" }],
   [{ vrf: "red" }, { device: "red" }],
   [{ vrf: "red", interface: "eth0" }, { device: "eth0" }],
-  // RFC 5082 §3, counted as in FRR and BIRD: one hop is a neighbour on the link.
+  // RFC 5082 §3, counted as in FRR and BIRD: one hop is a neighbor on the link.
   [{ ttlSecurityHops: 1 }, { ttl: 255, minimumTtl: 255 }],
   [{ ttlSecurityHops: 3 }, { ttl: 255, minimumTtl: 253 }],
   [

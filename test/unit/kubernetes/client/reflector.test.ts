@@ -31,7 +31,7 @@ async function follow(t: ExecutionContext, prepare: (api: FakeApi) => void = () 
     cluster,
     collection: serviceCollection,
     time,
-    keep: (object) => asString(getObjectAt(object, "metadata")["colour"]) || "plain",
+    keep: (object) => asString(getObjectAt(object, "metadata")["color"]) || "plain",
     on: {
       changed: (key, value) => calls.push(`${key} ${value ?? "gone"}`),
       listed: () => calls.push("listed"),
@@ -56,8 +56,8 @@ test("existing objects are delivered, then listed, then every change", async (t)
   await waitForWatch()
   t.deepEqual(calls.slice(0, 3), ["connected", "shop/a plain", "listed"])
   api.put(all, service("b"))
-  api.put(all, service("b", { colour: "red" }))
-  api.put(all, service("b", { colour: "red", managedFields: [{}], labels: {} }))
+  api.put(all, service("b", { color: "red" }))
+  api.put(all, service("b", { color: "red", managedFields: [{}], labels: {} }))
   api.remove(all, "a")
   await until(() => changes().includes("shop/a gone"), "a gone")
   t.deepEqual(changes(), ["shop/a plain", "shop/b plain", "shop/b red", "shop/a gone"])

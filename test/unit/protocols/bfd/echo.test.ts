@@ -6,7 +6,7 @@ import type { Ip } from "../../../../protocols/ip.ts"
 
 const path: BfdEchoAddresses = {
   ownMac: Uint8Array.of(2, 0, 0, 0, 0, 0xa),
-  neighbourMac: Uint8Array.of(2, 0, 0, 0, 0, 0xb),
+  neighborMac: Uint8Array.of(2, 0, 0, 0, 0, 0xb),
   own: "192.0.2.2" as Ip,
   sourcePort: 50_000,
 }
@@ -20,9 +20,9 @@ function sumOf(bytes: Uint8Array, from = 0): number {
   return total
 }
 
-test("RFC 5881 §4: an Echo packet goes to the own address via the neighbour's MAC, with TTL 255, port 3785 and valid checksums", (t) => {
+test("RFC 5881 §4: an Echo packet goes to the own address via the neighbor's MAC, with TTL 255, port 3785 and valid checksums", (t) => {
   const frame = encodeBfdEchoFrame(path, echo)
-  t.deepEqual(frame.subarray(0, 6), path.neighbourMac)
+  t.deepEqual(frame.subarray(0, 6), path.neighborMac)
   t.deepEqual(frame.subarray(6, 12), path.ownMac)
   const ip = frame.subarray(14, 34)
   t.deepEqual(ip.subarray(12, 16), Uint8Array.of(192, 0, 2, 2))

@@ -297,7 +297,7 @@ test("after echo mode is re-enabled, an Echo packet must return before their abs
   t.deepEqual(
     again.did.filter((line) => line.startsWith("echo-detect")),
     [],
-    "the neighbour's MAC has to be learned before one can leave",
+    "the neighbor's MAC has to be learned before one can leave",
   )
 })
 

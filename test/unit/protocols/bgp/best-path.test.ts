@@ -38,12 +38,8 @@ for (const [rule, candidates, want] of [
     ["a"],
   ],
   ["then the origin", [by("a", { origin: "incomplete" }), by("b", { origin: "egp", med: 9 })], ["b"]],
-  ["then MED, of the same neighbour", [by("a", { med: 10 }), by("b", { med: 5 })], ["b"]],
-  [
-    "MED is not compared across neighbours",
-    [by("a", { med: 10 }), by("b", { med: 5, asPath: through(7) })],
-    ["a", "b"],
-  ],
+  ["then MED, of the same neighbor", [by("a", { med: 10 }), by("b", { med: 5 })], ["b"]],
+  ["MED is not compared across neighbors", [by("a", { med: 10 }), by("b", { med: 5, asPath: through(7) })], ["a", "b"]],
   ["then external", [by("a", {}, { isExternal: false }), by("b")], ["b"]],
   [
     "equals are used together, by router id",

@@ -113,7 +113,7 @@ export const metallb: readonly Golden[] = [
 ]
 
 /**
- * Recorded from BIRD 2.0.12 and GoBGP 3.10.0 on Debian 12. Each was given one neighbour on 127.0.0.1, a small program
+ * Recorded from BIRD 2.0.12 and GoBGP 3.10.0 on Debian 12. Each was given one neighbor on 127.0.0.1, a small program
  * that listened, answered with the OPEN of AS 4200000000 above (or for "old" with one without capabilities) and a
  * KEEPALIVE, and printed whole messages. BIRD (AS 4200000001) had four static routes, one with communities 65000:1 and
  * no-export and a large community; at the end `birdc disable p "planned maintenance"`. GoBGP (AS 65010) had two routes

@@ -19,7 +19,7 @@ const ebgp: OutgoingUpdateParameters = {
   limit: maxBgpMessageLength,
   nextHops: {
     ipv4: { kind: "reachable", nextHop: ip("192.0.2.1") },
-    ipv6: { kind: "unreachable", reasons: "the peer does not support IPv6 unicast" },
+    ipv6: { kind: "unreachable", reason: "the peer does not support IPv6 unicast" },
   },
 }
 const ibgp: OutgoingUpdateParameters = { ...ebgp, peerASN: 64512 }
@@ -125,11 +125,11 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
     ebgp,
   )
   t.deepEqual(refused, [
-    { prefix: "2001:db8::1/128", reasons: "the peer does not support IPv6 unicast" },
-    { prefix: "10.0.0.1/24", reasons: '"10.0.0.1/24" is not a canonical prefix' },
-    { prefix: "nonsense", reasons: '"nonsense" is not a canonical prefix' },
-    { prefix: "10.0.0.9/32", reasons: "community 65000:1:2:3 is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
-    { prefix: "10.0.0.8/32", reasons: "1100 communities do not fit into one UPDATE" },
+    { prefix: "2001:db8::1/128", reason: "the peer does not support IPv6 unicast" },
+    { prefix: "10.0.0.1/24", reason: '"10.0.0.1/24" is not a canonical prefix' },
+    { prefix: "nonsense", reason: '"nonsense" is not a canonical prefix' },
+    { prefix: "10.0.0.9/32", reason: "community 65000:1:2:3 is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
+    { prefix: "10.0.0.8/32", reason: "1100 communities do not fit into one UPDATE" },
   ])
   t.deepEqual(
     announce.flatMap(({ prefixes }) => prefixes.map(({ text }) => text)),

@@ -3,7 +3,7 @@ import { isObject, type JsonObject, asNumber, getObjectAt, parseJson, asString }
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
 /** A BGP neighbor as FRR reports it. */
-export interface FrrNeighbour {
+export interface FrrNeighbor {
   /** The peer's address, or the interface of an unnumbered peer. */
   readonly at: string
   readonly vrf?: string
@@ -15,31 +15,31 @@ export interface FrrNeighbour {
 export const showBgpNeighborsCommand = "show bgp vrf all neighbors json"
 
 /** Parses the output of `showBgpNeighborsCommand`. Skips malformed entries. */
-export const parseFrrNeighbors = (text: string): readonly FrrNeighbour[] =>
-  Object.entries(getObjectAt(parseJson(text))).flatMap(([vrf, neighbours]) =>
-    Object.entries(getObjectAt(neighbours)).flatMap(([at, neighbour]) => {
-      if (!isObject(neighbour)) return []
-      const port = asNumber(neighbour["portForeign"])
+export const parseFrrNeighbors = (text: string): readonly FrrNeighbor[] =>
+  Object.entries(getObjectAt(parseJson(text))).flatMap(([vrf, neighbors]) =>
+    Object.entries(getObjectAt(neighbors)).flatMap(([at, neighbor]) => {
+      if (!isObject(neighbor)) return []
+      const port = asNumber(neighbor["portForeign"])
       return [
         omitUndefined({
           at,
           vrf: vrf === "default" ? undefined : vrf,
           port: port > 0 ? port : undefined,
-          session: parseSession(neighbour),
+          session: parseSession(neighbor),
         }),
       ]
     }),
   )
 
-function parseSession(neighbour: JsonObject): FrrSessionStatus {
-  const stats = getObjectAt(neighbour, "messageStats")
-  const families = Object.values(getObjectAt(neighbour, "addressFamilyInfo"))
-  const bfdStatus = asString(getObjectAt(neighbour, "peerBfdInfo")["status"]).toLowerCase()
-  const { state, bfd } = parseFrrSessionState(asString(neighbour["bgpState"]), bfdStatus)
+function parseSession(neighbor: JsonObject): FrrSessionStatus {
+  const stats = getObjectAt(neighbor, "messageStats")
+  const families = Object.values(getObjectAt(neighbor, "addressFamilyInfo"))
+  const bfdStatus = asString(getObjectAt(neighbor, "peerBfdInfo")["status"]).toLowerCase()
+  const { state, bfd } = parseFrrSessionState(asString(neighbor["bgpState"]), bfdStatus)
   return omitUndefined({
     state,
     bfd,
-    lastError: asString(neighbour["lastNotificationReason"]) || asString(neighbour["lastResetDueTo"]) || undefined,
+    lastError: asString(neighbor["lastNotificationReason"]) || asString(neighbor["lastResetDueTo"]) || undefined,
     prefixesSent: families.reduce<number>((sum, family) => sum + asNumber(getObjectAt(family)["sentPrefixCounter"]), 0),
     messages: { sent: parseCounts(stats, "Sent"), received: parseCounts(stats, "Recv") },
   })

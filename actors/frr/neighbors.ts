@@ -7,7 +7,7 @@ import {
   type FrrNeighborConfig,
 } from "../../protocols/frr/configuration.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
-import { validateFrrNeighbour } from "../../protocols/frr/validate.ts"
+import { validateFrrNeighbor } from "../../protocols/frr/validate.ts"
 import type { DesiredBgpPeer, RouteGroup } from "../session/messages.ts"
 
 export interface FrrConfigurationAndSkippedPeers {
@@ -22,17 +22,17 @@ export interface FrrConfigurationAndSkippedPeers {
  */
 export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConfigurationAndSkippedPeers {
   const skippedPeers = new Map<string, string>()
-  const routers = new Map<string, FrrRouter & { readonly neighbours: FrrNeighborConfig[] }>()
+  const routers = new Map<string, FrrRouter & { readonly neighbors: FrrNeighborConfig[] }>()
   const profiles = new Map(peers.flatMap(({ frr }) => frr?.bfdProfiles ?? []).map((profile) => [profile.name, profile]))
   for (const peer of peers) {
     const { routerId: id, vrf, authentication, passive } = peer.session
-    const neighbour = buildNeighbour(peer)
+    const neighbor = buildNeighbor(peer)
     const reason =
       authentication !== undefined
         ? `${apiGroup}/tcp-ao-secret: FRR does not support TCP-AO`
         : passive === true
           ? `${apiGroup}/passive: the FRR backends do not accept inbound connections`
-          : validateFrrNeighbour(neighbour, peer.session)
+          : validateFrrNeighbor(neighbor, peer.session)
     if (reason !== undefined) {
       skippedPeers.set(peer.name, reason)
       continue
@@ -40,8 +40,8 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
     const asn = peer.frr?.myASN ?? peer.session.myASN
     const key = JSON.stringify([asn, id, vrf])
     const known = routers.get(key)
-    if (known !== undefined) known.neighbours.push(neighbour)
-    else routers.set(key, omitUndefined({ asn, id, vrf, neighbours: [neighbour] }))
+    if (known !== undefined) known.neighbors.push(neighbor)
+    else routers.set(key, omitUndefined({ asn, id, vrf, neighbors: [neighbor] }))
   }
   return { configuration: { routers: [...routers.values()], bfdProfiles: [...profiles.values()] }, skippedPeers }
 }
@@ -54,11 +54,11 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
     .filter(({ vrf }) => next.routers.every((router) => router.vrf !== vrf))
-    .map((router) => ({ ...router, neighbours: [] }))
+    .map((router) => ({ ...router, neighbors: [] }))
 
-function buildNeighbour({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {
+function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborConfig {
   const { address, families } = session
-  const neighbour: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
+  const neighbor: Omit<FrrNeighborConfig, "routes"> = omitUndefined({
     at: address,
     unnumbered: address === session.interface,
     asn: session.peerASN,
@@ -76,9 +76,9 @@ function buildNeighbour({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCo
     hasBothFamilies: families?.length === 2,
     disableMP: frr?.disableMP === true,
   })
-  const activeFamilies = listFrrNeighborIpFamilies(neighbour)
+  const activeFamilies = listFrrNeighborIpFamilies(neighbor)
   return {
-    ...neighbour,
+    ...neighbor,
     routes: mergeGroups(routes).flatMap((group) => {
       const prefixes = group.prefixes.filter((prefix) => activeFamilies.includes(getPrefixFamily(prefix)))
       return prefixes.length === 0 ? [] : [{ ...group, prefixes }]
