@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 
-export interface ProtobufFieldSchema {
+interface ProtobufFieldSchema {
   /**
    * The JSON name of the protobuf field. It is empty if the field is a message whose fields appear directly in the parent object.
    */

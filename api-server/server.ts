@@ -45,7 +45,7 @@ export interface EmbeddedApiServerOptions {
   readonly maxEvents?: number
 }
 
-export type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
+type ListenAddress = { readonly host?: string; readonly port?: number } | { readonly socket: string }
 
 /** A running embedded API server. */
 export interface EmbeddedApiServer {
@@ -63,7 +63,7 @@ export interface EmbeddedApiServer {
   close(): Promise<void>
 }
 
-export interface EmbeddedApiServerCounts {
+interface EmbeddedApiServerCounts {
   readonly objects: number
   readonly watches: number
   readonly requests: number
@@ -71,7 +71,7 @@ export interface EmbeddedApiServerCounts {
   readonly slowWatchersClosed: number
 }
 
-export interface InProcessApiClient {
+interface InProcessApiClient {
   get(apiVersion: string, kind: string, name: string, namespace?: string): KubeObject | undefined
   list(apiVersion: string, kind: string, namespace?: string): KubeObject[]
   /**

@@ -34,7 +34,7 @@ export class ApiError extends Error {
 }
 
 /** Returns the resource name with its group, such as `leases.coordination.k8s.io`, or `services` for the core group. */
-export function formatResourceName(kind: ServedResourceKind): string {
+function formatResourceName(kind: ServedResourceKind): string {
   return kind.group === "" ? kind.resource : `${kind.resource}.${kind.group}`
 }
 
@@ -150,7 +150,7 @@ export const requiredFieldError = (field: string, detail = ""): StatusCause => (
 })
 
 /** Formats an invalid value as kube-apiserver does in error messages. */
-export function formatInvalidFieldValue(value: unknown): string {
+function formatInvalidFieldValue(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : formatJsonValue(value)
 }
 

@@ -9,13 +9,13 @@ import { ApiError, badRequestError, resourceVersionExpiredError, resourceVersion
 import type { RevisionedObjectStore } from "./store.ts"
 
 /** Receives the events of a watch. Each event is one JSON line, and `close` ends the response. */
-export interface WatchEventSink {
+interface WatchEventSink {
   send(event: { readonly type: string; readonly object: JsonObject }): void
   close(): void
 }
 
 /** Converts an object to the format that the watch client requested: the full object, a Table, or only the metadata. */
-export type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
+type WatchObjectRenderer = (object: KubeObject, isFirst: boolean) => JsonObject
 
 export interface ServeWatchOptions {
   readonly store: RevisionedObjectStore

@@ -31,7 +31,7 @@ const ipv6From = 64
 type Sections = Pick<NodeMeta, "subnets" | "claims" | "drained" | "isLivenessOff" | "downLinks">
 
 /** Encodes the optional sections of node metadata, with as many subnets and sticky address claims as fit into `budgetBytes`. */
-export function encodeNodeMetaSections(
+function encodeNodeMetaSections(
   { subnets, claims, drained, isLivenessOff, downLinks }: Sections,
   budgetBytes: number,
 ): readonly number[] {
@@ -64,7 +64,7 @@ export function encodeNodeMetaSections(
 }
 
 /** Decodes the sections of node metadata. Returns undefined if the data is truncated or a known section is invalid. */
-export function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
+function decodeNodeMetaSections(bytes: Uint8Array): Sections | undefined {
   let sections: Sections = {}
   for (let at = 0; at < bytes.length; ) {
     const length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -143,10 +143,7 @@ const tagBytes = 3
 const maxGroupSize = 255
 
 /** Encodes sticky address claims in order, as many as fit into `budgetBytes`. */
-export function encodeStickyAddressClaims(
-  claims: readonly StickyAddressClaim[],
-  budgetBytes: number,
-): readonly number[] {
+function encodeStickyAddressClaims(claims: readonly StickyAddressClaim[], budgetBytes: number): readonly number[] {
   const groups: { readonly epoch: number; readonly tags: number[] }[] = []
   let remainingBytes = budgetBytes
   for (const { address, epoch } of claims) {
@@ -165,7 +162,7 @@ export function encodeStickyAddressClaims(
 }
 
 /** Decodes the part of a node's gossip metadata that lists its `sticky` address claims. Returns undefined if it is truncated. */
-export function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
+function decodeStickyAddressClaims(bytes: Uint8Array): readonly StickyAddressClaim[] | undefined {
   const claims: StickyAddressClaim[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   for (let at = 0; at < bytes.length; ) {
@@ -218,7 +215,7 @@ export interface NodeMetaSubnets {
   /** False if the list of subnets was truncated. */
   readonly complete: boolean
 }
-export interface NodeMetaSubnet {
+interface NodeMetaSubnet {
   /** The hash of the interface name, from `hashInterfaceName`. */
   readonly interface: number
   /** The subnet in CIDR notation, such as `192.0.2.0/24`. */

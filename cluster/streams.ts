@@ -34,7 +34,7 @@ export interface GossipStreamOptions {
   readonly on: GossipStreamHandlers
 }
 
-export interface GossipStreamHandlers {
+interface GossipStreamHandlers {
   request(exchange: string, message: GossipTcpMessage): void
   /**
    * Called with the reply on an outbound stream. Each `open` is followed by exactly one call of `reply` or `noReply`.

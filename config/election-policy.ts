@@ -6,7 +6,7 @@ import { quoteGoString } from "./go-text.ts"
  * The L2Advertisement annotation that changes how the announcing node is elected. Its value is a comma-separated list of
  * policies.
  */
-export const electionPolicyAnnotation = `${apiGroup}/election-policy`
+const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
 /**

@@ -149,7 +149,7 @@ export interface BgpPeerSessionSettings {
 }
 
 /** A TCP-AO master key tuple (RFC 5925 §3.1). */
-export interface PeerTcpAoSettings {
+interface PeerTcpAoSettings {
   readonly key: SecretText
   readonly algorithm: "hmac-sha-1-96" | "aes-128-cmac-96"
   /** The KeyIDs of sent and received segments, from 0 to 255. */

@@ -5,7 +5,7 @@ import type { SwimSettings } from "../cluster/swim/settings.ts"
 import { UserError } from "../common/user-error.ts"
 import { memberlistConfigPath, parseMemberlistSettings } from "./memberlist-file.ts"
 
-export const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
+const excludedInterfacesFile = "/etc/metallb/excludel2.yaml"
 
 /**
  * Reads MetalLB's list of interfaces to exclude from layer 2, as one regular expression. Returns undefined if there is

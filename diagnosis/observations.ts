@@ -166,7 +166,7 @@ export interface NeighborRequestCounters {
 }
 
 /** The requests that the announcing node received from one probing node on one interface, and its replies. */
-export interface ReceivedNeighborProbeCounters {
+interface ReceivedNeighborProbeCounters {
   /** The MAC of the probing node. */
   readonly mac: string
   readonly interface: string

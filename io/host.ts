@@ -13,7 +13,7 @@ import { type RouteLookupResult, createKernelRoutingApi } from "./routing.ts"
 import { readKernelTcpCounters } from "./tcp-counters.ts"
 
 /** The effective IPv4 sysctls of an interface, including `conf.all`. */
-export interface InterfaceSysctls {
+interface InterfaceSysctls {
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number

@@ -42,7 +42,7 @@ export function listNeighbors(
 }
 
 /** Decodes an ndmsg. Returns undefined for entries without an IP address, such as those of a bridge. */
-export function decodeNeighbor(body: DataView): KernelNeighbor | undefined {
+function decodeNeighbor(body: DataView): KernelNeighbor | undefined {
   if (body.byteLength < neighborLength) return undefined
   const attributes = decodeNetlinkAttributes(body, neighborLength)
   const destination = attributes.get(neighborAttribute.destination)

@@ -12,7 +12,7 @@ import {
 import { decodeNetlinkAttributes } from "./netlink.ts"
 
 /** A next hop of a kernel route, as in rtnetlink(7). */
-export interface KernelNextHop {
+interface KernelNextHop {
   /** The address of the next hop. If its family differs from the route's, it is encoded as RTA_VIA. */
   readonly gateway: string
   readonly interfaceIndex: number

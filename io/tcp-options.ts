@@ -86,7 +86,7 @@ export function bindSocket(fd: number, address: string, port: number): SyscallRe
 }
 
 /** Sets the TCP MD5 key for a peer (RFC 2385). An empty password removes it. */
-export function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
+function setTcpMd5Key(fd: number, peer: string, password: string): SyscallResult<void> {
   const signature = encodeTcpMd5Key(peer, password)
   if (signature === undefined) return toKeyLengthFailure("a TCP MD5 password")
   const result = setsockopt(fd, socketLevel.tcp, tcpOption.md5Signature, signature, signature.length)

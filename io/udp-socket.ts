@@ -27,14 +27,14 @@ export interface UdpEndpoint {
 }
 
 /** The local address and options of a UDP socket. `supervision/environment.ts` documents the fields. */
-export interface DatagramBindOptions extends UdpEndpoint {
+interface DatagramBindOptions extends UdpEndpoint {
   readonly ttl: number
   readonly interface?: string
   readonly shared?: true
 }
 
 /** The destination address, TTL and interface with which a datagram arrived. */
-export interface DatagramMetadata {
+interface DatagramMetadata {
   readonly to: string
   readonly ttl: number
   readonly interfaceIndex: number

@@ -43,7 +43,7 @@ export interface LabProgressReporter {
 }
 
 /** The BGP implementation: the speaker's own, or an FRR on each node. */
-export type LabBgpBackend = "native" | "frr"
+type LabBgpBackend = "native" | "frr"
 
 interface StartOptions {
   readonly speakerFlags?: readonly string[]

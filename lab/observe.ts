@@ -8,7 +8,7 @@ export interface LabReachabilityAndRoutes {
   readonly routes: readonly LabRouterBgpRoute[]
 }
 
-export interface ServiceReachability {
+interface ServiceReachability {
   readonly name: string
   /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined

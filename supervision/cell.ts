@@ -12,7 +12,7 @@ import type { RunnableTask } from "./run-queue.ts"
 import { snapshotActor } from "./tree-node.ts"
 import type { CancelFunction } from "./environment.ts"
 
-export type AnyActor = Actor<unknown, unknown, unknown>
+type AnyActor = Actor<unknown, unknown, unknown>
 
 /** A `ChildActorSpec` with defaults applied and type parameters erased. */
 export interface ResolvedChildActorSpec {

@@ -30,7 +30,7 @@ export interface ActorEnvironment {
 export type CancelFunction = () => void
 
 /** The source of the current time. */
-export interface Clock {
+interface Clock {
   /** Returns monotonic time in fractional milliseconds, from an arbitrary origin. */
   monotonicMs(): number
   /** Returns Unix time in milliseconds. Use it for timestamps, never for durations. */
@@ -38,7 +38,7 @@ export interface Clock {
 }
 
 /** One-shot timers. */
-export interface Timers {
+interface Timers {
   /**
    * Calls `run` after the delay. `run` may return `"settled"` to declare that it started no asynchronous work. Threads that use
    * the custom event loop in `io/poll-loop.ts` then save time by not running Node's event loop afterwards.
@@ -371,7 +371,7 @@ export interface HostNetworkReader {
   tcpCounters(): ReadonlyMap<string, number>
 }
 /** An entry of the kernel's ARP or NDP table. */
-export interface NeighborTableEntry {
+interface NeighborTableEntry {
   readonly address: string
   readonly interfaceIndex: number
   /** The neighbor's MAC: six bytes, or empty if the entry is unresolved. */

@@ -44,7 +44,7 @@ export interface ActorRuntimeOptions {
   readonly uidBase: number
 }
 
-export const defaultShutdownTimeoutMs = 5_000
+const defaultShutdownTimeoutMs = 5_000
 const replySuffix = "#ask"
 let systems = 0
 

@@ -15,7 +15,7 @@ import type {
 import { err, ok, type Result } from "../common/result.ts"
 
 /** A TCP socket that is ready to connect. Its socket options and source address are already set. */
-export interface UnconnectedTcpSocket {
+interface UnconnectedTcpSocket {
   readonly socket: net.Socket
   /** The address to connect to. Default: the target's address. */
   readonly host?: string
@@ -88,7 +88,7 @@ function startConnection(
 }
 
 /** A listening TCP server, with functions that set socket options which Node does not support. */
-export interface TcpServerWithSocketOptions {
+interface TcpServerWithSocketOptions {
   readonly server: net.Server
   readonly port: number
   readonly setKey: NonNullable<TcpListener["setKey"]>

@@ -78,7 +78,7 @@ export function validateEndpoint({ address, port }: Endpoint): NetworkError | un
   return { code: "EINVAL", message: `${port} is not a port` }
 }
 
-export function unmapIpv4(address: string): string {
+function unmapIpv4(address: string): string {
   return address.startsWith("::ffff:") && isIPv4(address.slice(7)) ? address.slice(7) : address
 }
 

@@ -6,7 +6,6 @@ import { type UndeliveredActorMessage, ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 import type { CancelFunction, ActorEnvironment } from "./environment.ts"
 
-export type { UndeliveredMessageReason } from "./counters.ts"
 export type { UndeliveredActorMessage } from "./kernel.ts"
 
 export interface ActorSystemOptions {

@@ -39,7 +39,7 @@ export interface AllocatorConfig {
 }
 
 /** The allocator's record of a pool and its actor. */
-export interface PoolActorEntry {
+interface PoolActorEntry {
   readonly pool: Pool
   readonly ref: ActorRef<PoolMessage>
   /** The running instance of the pool actor. Undefined until its first start. */

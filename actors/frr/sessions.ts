@@ -5,7 +5,7 @@ import type { DesiredBgpPeer, BgpSessionReport, BgpTransportReport } from "../se
 import { listBgpSessionIpFamilies } from "../session/offer.ts"
 
 /** The state changes of one BGP session. They are tracked here because FRR reports only the current state. */
-export interface FrrSessionHistory {
+interface FrrSessionHistory {
   readonly state: BgpSessionReport["state"]
   readonly sinceMs: number
   readonly ups: number

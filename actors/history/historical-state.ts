@@ -9,7 +9,7 @@ export interface HistoricalAnnouncementState {
 }
 
 /** The Services that have an address, and the nodes that announce it. */
-export interface AnnouncedAddress {
+interface AnnouncedAddress {
   readonly services: readonly ServiceKey[]
   /** The node that answers ARP or NDP for the address, if any. */
   readonly layer2?: string

@@ -57,7 +57,7 @@ export interface InterfaceAnnouncementSettings {
 }
 
 /** The desired state of one interface. The election results are not included, because all interfaces share them. */
-export interface InterfaceDesiredState {
+interface InterfaceDesiredState {
   readonly kind: "desired"
   readonly link: NetworkInterface
   readonly arp: boolean

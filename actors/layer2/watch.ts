@@ -68,7 +68,7 @@ export interface InterfaceMonitoredNodesReport {
  * The desired state of a failure detection actor. The actor acknowledges it with an `overrides` message of the same
  * `generation`.
  */
-export interface LivenessDesiredState {
+interface LivenessDesiredState {
   readonly kind: "desired"
   readonly generation: number
   readonly link: NetworkInterface

@@ -19,7 +19,7 @@ export interface CollidingBgpSession {
   readonly connection: number
 }
 
-export type CollidingSessionTimer = "hold" | "keepalive"
+type CollidingSessionTimer = "hold" | "keepalive"
 
 const timerNames: Readonly<Record<CollidingSessionTimer, string>> = {
   hold: "second-hold",

@@ -2,7 +2,7 @@ import { bgpMessageType } from "../../protocols/bgp/iana.ts"
 import type { BgpMessageCounts } from "./messages.ts"
 
 /** Counts BGP messages by type, across all connections since the peer actor started. */
-export class BgpMessageCounter {
+class BgpMessageCounter {
   readonly #byType = new Map<number, number>()
   #total = 0
 

@@ -13,7 +13,7 @@ import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../superv
  */
 export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
-export const routingRulePriority = 17_900
+const routingRulePriority = 17_900
 /**
  * The priority of the policy routing rules that make packets from the configured `sources` prefixes try the main routing table
  * first. These rules ignore that table's default route.

@@ -12,7 +12,7 @@ import type { DesiredBgpPeer, BgpListenerReport } from "./messages.ts"
 import type { BgpPeerActorMessage } from "./peer-state.ts"
 import { computeTtlSecurityMinimum } from "./transport.ts"
 
-export interface RunningBgpListener {
+interface RunningBgpListener {
   readonly ref: ActorRef<BgpListenerMessage>
   readonly admissions: readonly AllowedInboundPeer[]
   readonly report?: BgpListenerReport

@@ -226,7 +226,7 @@ export interface AdvertisedRoutesReport {
   readonly refused: readonly { readonly prefix: string; readonly reason: string }[]
 }
 
-export interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
+interface SentRouteGroup extends Omit<RouteGroup, "prefixes"> {
   /** The prefixes that were advertised to the peer. */
   readonly sent: readonly string[]
   /** The prefixes that have not been advertised to the peer yet. */

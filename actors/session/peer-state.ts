@@ -38,7 +38,7 @@ export type BgpPeerActorEvent =
   /** All routes imported from the peer. `imports` is absent if there are none. */
   | { readonly kind: "imports"; readonly name: string; readonly imports?: ImportedPeerRoutes }
 
-export type BgpPeerActorCommand =
+type BgpPeerActorCommand =
   /** Sets the settings and routes. After `close`, it starts the session again. */
   | { readonly kind: "desired"; readonly peer: DesiredBgpPeer }
   /** Closes the connection without a NOTIFICATION, so that the peer keeps the routes (RFC 4724 §4.2). */

@@ -32,7 +32,7 @@ export const formatKubernetesObjectId = ({ kind, namespace, name }: KubernetesOb
   `${kind} ${namespace === "" ? name : `${namespace}/${name}`}`
 
 /** Returns the API group, which is empty for the core group. */
-export const getApiGroup = ({ apiVersion }: JsonObject): string => {
+const getApiGroup = ({ apiVersion }: JsonObject): string => {
   const [group = "", version] = asString(apiVersion).split("/")
   return version === undefined ? "" : group
 }

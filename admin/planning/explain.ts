@@ -65,7 +65,7 @@ export interface ServiceExplanation {
   readonly notes: readonly string[]
 }
 
-export interface NodeAnnouncementExplanation {
+interface NodeAnnouncementExplanation {
   readonly node: string
   readonly layer2: ProtocolExplanation
   readonly bgp: ProtocolExplanation

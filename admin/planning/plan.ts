@@ -48,12 +48,12 @@ export interface ManifestChangePlan {
   readonly notes: readonly string[]
 }
 
-export interface PlannedObjectChange {
+interface PlannedObjectChange {
   readonly object: string
   readonly change: "create" | "change" | "none" | "refused"
 }
 
-export interface ManifestPlanError {
+interface ManifestPlanError {
   readonly object: string
   readonly field?: string
   readonly text: string

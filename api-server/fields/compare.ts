@@ -87,7 +87,7 @@ export function computeFieldsOwnedByApply(schema: OpenApiSchema | undefined, val
   return result
 }
 
-export interface FieldValueWithSchema {
+interface FieldValueWithSchema {
   readonly value: unknown
   readonly schema: OpenApiSchema | undefined
 }
@@ -96,7 +96,7 @@ export interface FieldValueWithSchema {
  * Returns the fields or list items of a value that can each have their own field manager. The keys are `FieldPathSet` path elements,
  * such as `f:name`. Scalars and atomic values have no children.
  */
-export function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
+function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
   const parts = new Map<string, FieldValueWithSchema>()
   const shape = getFieldMergeStrategy(schema, value)
   if (shape === "map" && isObject(value)) {

@@ -43,7 +43,7 @@ function check(schema: OpenApiSchema | undefined, value: unknown, path: string, 
   checkCombinations(schema, value, path, out)
 }
 
-export function getJsonTypeName(value: unknown): string {
+function getJsonTypeName(value: unknown): string {
   if (value === null) return "null"
   if (Array.isArray(value)) return "array"
   if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number"

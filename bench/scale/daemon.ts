@@ -11,7 +11,7 @@ import { labInstallNamespace } from "../../lab/objects.ts"
 import { pollUntil } from "../../lab/wait.ts"
 import { apiAddress, type BenchCluster, ip, nodeAddress } from "./cluster.ts"
 
-export type Role = "speaker" | "controller"
+type Role = "speaker" | "controller"
 
 /** One column of the table. */
 export interface Program {

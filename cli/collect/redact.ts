@@ -7,7 +7,7 @@ import { omitUndefined } from "../../common/omit-undefined.ts"
 export type RedactedSecretCallback = (secret: string, isCertain: boolean) => void
 
 /** The text that replaces a secret. */
-export const redactedPlaceholder = "<redacted>"
+const redactedPlaceholder = "<redacted>"
 
 const sensitiveName = /passw|passphrase|secret|token|credential|api[-_.]?key|private[-_.]?key|authorization/i
 /** Suffixes of fields that refer to a secret without containing it. */

@@ -13,7 +13,7 @@ export interface GossipEndpoint {
 }
 
 /** A gossip endpoint whose address is known to be a valid IP address. */
-export interface GossipIpEndpoint extends GossipEndpoint {
+interface GossipIpEndpoint extends GossipEndpoint {
   readonly address: Ip
 }
 
@@ -55,7 +55,7 @@ export interface SwimSuspicion {
   readonly changedMs: number
 }
 
-export interface PendingSwimProbe {
+interface PendingSwimProbe {
   readonly target: string
   readonly incarnation: number
   readonly seqNo: number

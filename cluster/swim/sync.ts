@@ -129,7 +129,7 @@ function mergeTable(
  * Returns an error message if a node's protocol or application version is outside the range that all live nodes
  * support.
  */
-export function checkGossipVersions(
+function checkGossipVersions(
   context: SwimStepContext,
   remoteMembers: readonly PushPullMemberEntry[],
 ): string | undefined {

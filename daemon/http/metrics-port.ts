@@ -101,7 +101,7 @@ async function issueSelfSigned(time: ApiClientClock): Promise<Result<Certificate
 }
 
 /** Requires authorization for `/metrics`. Other paths go to the next handler. */
-export function requireMetricsAuthorization(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
+function requireMetricsAuthorization(authorizer: TokenAuthorizer, handler: HttpHandler, log: Log): HttpHandler {
   let lastLoggedReason = ""
   return async (request) => {
     if (request.path !== "/metrics") return undefined

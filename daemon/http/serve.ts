@@ -52,7 +52,7 @@ export interface HttpServer {
   readonly close: () => Promise<void>
 }
 
-export type HttpRejectionReason =
+type HttpRejectionReason =
   | "connections"
   | "connections-of-source"
   | "headers"
@@ -80,7 +80,7 @@ export type HttpListenAddress =
     }
   | { readonly socket: string }
 
-export interface HttpRequestBodyPolicy {
+interface HttpRequestBodyPolicy {
   /** Maximum size of one body. */
   readonly limitBytes: number
   /** Maximum total size of all bodies that are being received or handled. */

@@ -9,7 +9,7 @@ export interface MetricsExporter {
   readonly histogram: (name: string, help: string, labels: readonly string[], samples: HistogramSamples) => void
 }
 
-export type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
+type HistogramSamples = Iterable<readonly [labels: readonly string[], value: Histogram]>
 
 export type MetricSamples = Iterable<readonly [labels: readonly string[], value: number]>
 

@@ -3,7 +3,7 @@ import { apiGroup } from "../../common/api-group.ts"
 // Defines the panels of the Grafana dashboard. `dashboard.ts` converts them to Grafana's JSON.
 
 /** A PromQL query of a Grafana panel. */
-export interface GrafanaPanelQuery {
+interface GrafanaPanelQuery {
   readonly expr: string
   /** The series name. `{{label}}` is replaced by the label's value. */
   readonly legend: string

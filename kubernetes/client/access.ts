@@ -6,7 +6,7 @@ import { isObject, type JsonObject, getObjectAt, asString, asStringArray } from 
 import { systemClock, type ApiClientClock } from "./time.ts"
 
 /** The result of an authorization check. `text` is safe to send to the client. */
-export type TokenAuthorizationResult =
+type TokenAuthorizationResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
   /**
@@ -31,7 +31,7 @@ export interface TokenAuthorizer {
   counts(): TokenAuthorizerCounts
 }
 
-export interface TokenAuthorizerCounts {
+interface TokenAuthorizerCounts {
   /** The number of token checks that were not answered from the cache and needed a TokenReview request. */
   readonly reviews: number
   readonly remembered: number

@@ -228,7 +228,7 @@ function parseSessionState(object: JsonObject): SessionState | undefined {
 }
 
 /** Returns true if two FRRConfiguration specs are equal, ignoring the default values that the API server adds. */
-export const isSameFrrConfigurationSpec = (actualSpec: unknown, desiredSpec: FrrConfigurationSpec): boolean =>
+const isSameFrrConfigurationSpec = (actualSpec: unknown, desiredSpec: FrrConfigurationSpec): boolean =>
   isDeepStrictEqual(withoutDefaults(actualSpec), withoutDefaults(desiredSpec))
 
 function withoutDefaults(value: unknown): unknown {

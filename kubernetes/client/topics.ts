@@ -18,7 +18,7 @@ export interface ClusterChangeFeed {
 /** A function that delivers one change to a subscriber's handlers. */
 export type ChangeFeedNotification = (on: ClusterWatchHandlers) => void
 
-export interface ChangeFeedListener {
+interface ChangeFeedListener {
   notify(notification: ChangeFeedNotification): void
   onReady(): void
   onConnectionChange(): void

@@ -13,7 +13,7 @@ export interface CrdDescription {
   readonly hasConversionWebhook?: boolean
 }
 
-export interface CrdVersionDescription {
+interface CrdVersionDescription {
   readonly name: string
   readonly description: string
   readonly isStorage: boolean
@@ -63,7 +63,7 @@ interface Column {
   readonly priority?: number
 }
 
-export interface CrdManifestVersion {
+interface CrdManifestVersion {
   readonly additionalPrinterColumns?: readonly Column[]
   readonly deprecated?: boolean
   readonly deprecationWarning?: string

@@ -19,12 +19,12 @@ import {
 } from "./review.ts"
 import { conversionWebhookPath, type ValidatingWebhookRule, validatingWebhookRules } from "./rules.ts"
 
-export interface WebhookRequestMetadata {
+interface WebhookRequestMetadata {
   readonly method: string
   readonly path: string
   readonly contentType: string
 }
-export interface WebhookRequest extends WebhookRequestMetadata {
+interface WebhookRequest extends WebhookRequestMetadata {
   readonly body: string
 }
 
@@ -51,7 +51,7 @@ export interface WebhookHandler {
   counts(): readonly WebhookRequestCount[]
 }
 
-export interface WebhookRequestCount {
+interface WebhookRequestCount {
   readonly path: string
   readonly outcome: Outcome
   readonly count: number

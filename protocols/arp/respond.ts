@@ -5,7 +5,7 @@ import type { Ip } from "../ip.ts"
 import { type ArpDecodeError, buildArpFrame, decodeArp, arpOperations } from "./packet.ts"
 
 /** The reasons for not replying to an ARP frame. */
-export type ArpDropReason =
+type ArpDropReason =
   | { readonly reason: "malformed"; readonly error: ArpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The packet is a reply or has an unknown operation. */

@@ -3,8 +3,8 @@ import { asTrans } from "./iana.ts"
 import { toDataView } from "./writer.ts"
 
 /** The type of an AS_PATH segment (RFC 4271 §4.3, RFC 5065 §3). */
-export type AsPathSegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
-export interface AsPathSegment {
+type AsPathSegmentType = "set" | "sequence" | "confed-sequence" | "confed-set"
+interface AsPathSegment {
   readonly type: AsPathSegmentType
   /** The AS numbers of the segment. There are 1 to 255. */
   readonly asns: readonly number[]

@@ -41,7 +41,7 @@ export interface PathAttributes extends BgpCommunities {
   readonly unknown?: readonly UnknownPathAttribute[]
 }
 
-export interface AggregatorAttribute {
+interface AggregatorAttribute {
   readonly asn: number
   readonly identifier: Ip
 }

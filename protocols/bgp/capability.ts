@@ -20,7 +20,7 @@ export type BgpCapability =
   | { readonly kind: "unknown"; readonly code: number; readonly value: Uint8Array }
 
 /** The Graceful Restart capability (RFC 4724 §3). */
-export interface GracefulRestartCapability {
+interface GracefulRestartCapability {
   readonly kind: "graceful-restart"
   readonly restarting: boolean
   /** The Notification bit: routes are also kept after a NOTIFICATION other than Cease/Hard Reset (RFC 8538 §2). */

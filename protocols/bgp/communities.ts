@@ -61,7 +61,7 @@ function encodeExtendedCommunity(type: keyof typeof subtypes, asn: number, value
 
 export const sortCommunities = (numbers: readonly number[]): readonly number[] => [...numbers].sort((a, b) => a - b)
 
-export const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
+const sortLargeCommunities = (communities: readonly LargeCommunity[]): readonly LargeCommunity[] =>
   [...communities].sort((a, b) => a[0] - b[0] || a[1] - b[1] || a[2] - b[2])
 
 const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")

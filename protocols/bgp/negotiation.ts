@@ -38,7 +38,7 @@ export interface NegotiatedBgpParameters {
 }
 
 /** Graceful restart parameters. The peer keeps our routes while we restart (RFC 4724). */
-export interface NegotiatedGracefulRestart {
+interface NegotiatedGracefulRestart {
   /** The Restart Time that we advertised. */
   readonly seconds: number
   /** True if the peer also keeps the routes after a NOTIFICATION other than Hard Reset (RFC 8538). */

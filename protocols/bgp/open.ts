@@ -33,7 +33,7 @@ export interface OfferedBgpCapabilities {
  * The graceful restart capability to advertise (RFC 4724 §3). The Notification bit (RFC 8538) and the Forwarding State
  * bits are always set.
  */
-export interface OfferedGracefulRestart {
+interface OfferedGracefulRestart {
   /** How long the peer may keep our routes after the session ends. At most 4095. */
   readonly seconds: number
   /** The Restart State bit, which says that the sender has just restarted (RFC 4724 §3). */

@@ -13,7 +13,7 @@ import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
  * +------------------------------------------------------------+-------+------+-- - -
  */
 
-export interface BgpKeepaliveMessage {
+interface BgpKeepaliveMessage {
   readonly kind: "keepalive"
 }
 

@@ -9,7 +9,7 @@ export const etherTypes = { ipv4: 0x0800, arp: 0x0806, ipv6: 0x86dd, heartbeat: 
 /** The length of an Ethernet II header in bytes, without a VLAN tag. */
 export const ethernetHeaderLength = 14
 /** The shortest Ethernet frame, without its checksum; shorter ones are padded with zeros. */
-export const minimumFrameLength = 60
+const minimumFrameLength = 60
 
 /** An Ethernet II frame. The byte fields of a decoded frame are views into its buffer. */
 export interface EthernetFrame {

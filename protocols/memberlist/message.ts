@@ -98,8 +98,8 @@ export type MemberDeadMessage = { readonly kind: "dead" } & DecodedMsgpackStruct
  * because memberlist compares the raw bytes.
  */
 export type MemberAliveMessage = { readonly kind: "alive" } & DecodedMsgpackStruct<typeof aliveFields>
-export type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
-export type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
+type GossipUserMessage = { readonly kind: "user"; readonly payload: Uint8Array }
+type GossipErrorMessage = { readonly kind: "error" } & DecodedMsgpackStruct<typeof errorFields>
 /** One member's entry in a push/pull, the exchange of full member tables. `memberlistNodeState` lists the values of `state`. */
 export type PushPullMemberEntry = DecodedMsgpackStruct<typeof pushPullNodeFields>
 /** The full member table, which two nodes exchange over TCP. */

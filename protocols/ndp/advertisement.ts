@@ -19,7 +19,7 @@ export interface NeighborAdvertisement {
 const messageLength = 32
 
 /** Encodes a Neighbor Advertisement as a 72-byte IPv6 packet. */
-export function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
+function encodeNeighborAdvertisement(advertisement: NeighborAdvertisement): Uint8Array {
   const { source, destination, target, targetMac, solicited, override } = advertisement
   const packet = new Uint8Array(headerLengthIpv6 + messageLength)
   const view = new DataView(packet.buffer)

@@ -6,7 +6,7 @@ import { buildNeighborAdvertisementFrame, buildUnsolicitedAdvertisementFrame } f
 import { decodeNeighborSolicitation, type NeighborSolicitation, type NdpDecodeError } from "./solicitation.ts"
 
 /** The reasons for not replying to a Neighbor Solicitation. */
-export type NdpDropReason =
+type NdpDropReason =
   | { readonly reason: "malformed"; readonly error: NdpDecodeError | TruncatedInputError }
   | { readonly reason: "ether-type"; readonly actual: number }
   /** The frame's source is this interface's own MAC, so the frame was looped back or spoofed. */

@@ -6,11 +6,11 @@ import { SimulatedTcp } from "./tcp.ts"
 import { SimulatedUdp } from "./udp.ts"
 import type { ActorEnvironment } from "../environment.ts"
 
-export type { SimulatedDelayAndLoss, SimulatedFaultControl, SimulatedTrafficKind } from "./network.ts"
+export type { SimulatedTrafficKind } from "./network.ts"
 export type { SimulatedInterface } from "./segment.ts"
 
 /** The network configuration of a simulated host. */
-export interface SimulatedHostOptions {
+interface SimulatedHostOptions {
   /** The host's IP addresses. Default: `10.0.0.n` for the nth host. */
   readonly addresses?: readonly string[]
   /** The host's network interfaces. Default: one `eth0` with all addresses, on the segment `lan`. */

@@ -113,7 +113,7 @@ export interface AddressRangeViewModel {
   readonly taken: readonly AssignedAddress[]
 }
 
-export interface AssignedAddress {
+interface AssignedAddress {
   readonly ip: string
   /** Index of the address in its range. */
   readonly offset: number

@@ -4,7 +4,7 @@ import { stripTypeScriptTypes } from "node:module"
 import { fileURLToPath } from "node:url"
 
 /** A static file with its content type. */
-export interface DashboardAsset {
+interface DashboardAsset {
   readonly type: string
   readonly text: string
 }

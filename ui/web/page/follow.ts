@@ -3,7 +3,7 @@ import type { ClusterViewModel, ViewModelUpdate } from "../../model/view-model.t
 import { requestDashboardApi, DashboardApiError, describeDashboardApiError } from "./api.ts"
 import { type DetectedClusterChange, diffViewModels, mergeDetectedClusterChanges } from "./changes.ts"
 
-export interface DashboardState {
+interface DashboardState {
   readonly model?: ClusterViewModel
   /** The changes in the cluster since the dashboard was opened, newest first. */
   readonly changes: readonly DetectedClusterChange[]
