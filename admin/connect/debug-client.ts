@@ -28,6 +28,9 @@ export type DaemonDebugEndpoint =
  */
 export type DebugTokenSource = () => Promise<string | undefined>
 
+/** The daemon's rate limit has rejected a request (HTTP 429). The request can be retried. */
+export class RateLimitError extends UserError {}
+
 /** The response of `GET /debug/actors`. */
 export interface DebugActorTreeResponse {
   /** Troupe's version. */
@@ -187,22 +190,26 @@ async function sendRequest(
 
 function readResponse(name: string, options: http.RequestOptions): Promise<string> {
   return new Promise((resolve, reject) => {
+    const fail = (error: Error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`))
     const request = http.request(options, (response) => {
       let body = ""
       response.setEncoding("utf8")
       response.on("data", (chunk: string) => {
         body += chunk
       })
-      response.on("end", () => {
-        if (response.statusCode === 200) resolve(body)
-        else reject(new UserError(body.trim() || `HTTP ${response.statusCode}`))
+      response.on("error", fail).on("end", () => {
+        if (response.statusCode === 200) return resolve(body)
+        const message = body.trim() || `HTTP ${response.statusCode}`
+        reject(response.statusCode === 429 ? new RateLimitError(message) : new UserError(message))
       })
     })
     const abort = () => request.destroy(new Error("the request timed out"))
     // A forwarded connection is not a socket, so the `timeout` option does not apply to it.
     const timer = setTimeout(abort, options.timeout).unref()
-    request.on("timeout", abort).on("response", () => clearTimeout(timer))
-    request.on("error", (error) => reject(new UserError(`no response from ${name}: ${describeSystemError(error)}`)))
+    request.on("timeout", abort).on("error", fail)
+    // A large response may take longer than the timeout, as long as data keeps arriving.
+    request.on("response", (response) => response.on("data", () => timer.refresh()))
+    request.on("close", () => clearTimeout(timer))
     request.end()
   })
 }

@@ -69,7 +69,7 @@ export async function gatherClusterState(
     selectDaemonPods(listed.objects.filter(({ kind }) => kind === "Pod")).some(
       ({ component, isRunning }) => component === "controller" && isRunning,
     )
-  const canListPods = !listed.warnings.some((warning) => warning.startsWith("cannot list pods"))
+  const canListPods = !listed.listErrors.has("pods")
   const hasController = responses.some(({ history }) => history.component === "controller")
   return omitUndefined({
     objects: createKubernetesObjectMap(listed.objects, installNamespace),
@@ -88,7 +88,9 @@ export async function gatherClusterState(
     client,
     speakers,
     missing: canListPods ? found.missing : [],
-    unread: listed.warnings.filter((text) => isRelevant(text, answers.length > 0)),
+    unread: [...listed.listErrors].flatMap(([resource, text]) =>
+      isRelevant(resource, answers.length > 0) ? text : [],
+    ),
     unreachable:
       answers.length > 0 ? undefined : ([...silent.values(), ...found.missing][0] ?? "no speaker is running"),
   })
@@ -98,9 +100,8 @@ export async function gatherClusterState(
  * Returns true if a failure to list a resource affects the diagnosis. ServiceCIDRs are never needed. BGPSessionStates are needed
  * only if no speaker has reported its status.
  */
-const isRelevant = (warning: string, hasStatuses: boolean): boolean =>
-  !warning.startsWith("cannot list servicecidrs") &&
-  !(hasStatuses && warning.startsWith("cannot list bgpsessionstates"))
+const isRelevant = (resource: string, hasStatuses: boolean): boolean =>
+  resource !== "servicecidrs" && !(hasStatuses && resource === "bgpsessionstates")
 
 function toMissingDaemons(thrown: unknown): DaemonDiscoveryResult {
   if (!(thrown instanceof UserError)) throw thrown

@@ -6,7 +6,7 @@ import type { NodeProbeResults, ProbeRequestOptions, ProbeName } from "../../dia
 import { planDiagnosisProbes } from "../../diagnosis/plan.ts"
 import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
-import { requestServiceProbes } from "../connect/debug-client.ts"
+import { RateLimitError, requestServiceProbes } from "../connect/debug-client.ts"
 
 /**
  * The minimum time between the ARP or NDP probes of one node. It also keeps the CLI within the speaker's limit of 10 probe
@@ -105,8 +105,7 @@ export class ServiceProbeRunner {
         if (!(thrown instanceof UserError)) throw thrown
         if (this.#signal.aborted) return buildFailure(timedOut)
         // Retry if the speaker's rate limit rejected the request. Other clients may be using up the same limit.
-        if (retries === maxBusyRetries || !thrown.message.includes("requests a second"))
-          return buildFailure(thrown.message)
+        if (retries === maxBusyRetries || !(thrown instanceof RateLimitError)) return buildFailure(thrown.message)
         await this.#sleep(500)
       }
     }

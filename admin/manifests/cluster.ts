@@ -19,8 +19,8 @@ export interface ClusterObjects {
   /** The default namespace of the kubeconfig's context. */
   readonly namespace: string
   readonly objects: readonly JsonObject[]
-  /** Errors from listing optional collections. */
-  readonly warnings: readonly string[]
+  /** The error message for each optional collection that could not be listed, by resource name such as `pods`. */
+  readonly listErrors: ReadonlyMap<string, string>
 }
 
 /** The ServiceCIDR collection, which shows the cluster's IP families. It exists since Kubernetes 1.33. */
@@ -85,11 +85,11 @@ export async function listClusterObjects(
   if (forbidden.length > 0) errors.push("`troupe get services` needs fewer RBAC permissions.")
   if (errors.length > 0) throw new UserError(errors.join("\n"))
   const objects = needed.flatMap((found) => ("objects" in found ? found.objects : []))
-  const warnings: string[] = []
+  const listErrors = new Map<string, string>()
   for (const found of others)
-    if ("failure" in found) warnings.push(`cannot list ${found.resource}: ${found.failure}`)
+    if ("failure" in found) listErrors.set(found.resource, `cannot list ${found.resource}: ${found.failure}`)
     else objects.push(...found.objects)
-  return { namespace: cluster.namespace ?? "default", objects, warnings }
+  return { namespace: cluster.namespace ?? "default", objects, listErrors }
 }
 
 /** The objects of a collection, or the error that prevented listing it. */

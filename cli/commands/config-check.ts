@@ -53,14 +53,17 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
   const present: readonly ObjectWithFileLocation[] = (cluster?.objects ?? [])
     .filter((object) => !written.has(toKubernetesObjectKey(getKubernetesObjectId(object, installNamespace))))
     .map((object) => ({ object, findLine: () => 1 }))
-  const isComplete = cluster !== undefined && cluster.warnings.length === 0
+  const isComplete = cluster !== undefined && cluster.listErrors.size === 0
   const report = checkManifests([...present, ...parsed.manifests], parsed.errors, {
     mode,
     installNamespace,
     isComplete,
     unrendered,
   })
-  const warnings: readonly ManifestFinding[] = (cluster?.warnings ?? []).map((text) => ({ severity: "warning", text }))
+  const warnings: readonly ManifestFinding[] = [...(cluster?.listErrors.values() ?? [])].map((text) => ({
+    severity: "warning",
+    text,
+  }))
   const whole = { ...report, findings: [...warnings, ...report.findings] }
   const checked =
     filename.length === 0 ? report.resources : parsed.manifests.filter(({ object }) => isMetalLBResource(object)).length

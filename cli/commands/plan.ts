@@ -99,13 +99,17 @@ export async function readObjectsFromClusterOrFiles(
   if (state !== undefined) return toCurrentObjects(await readState(state), installNamespace)
   // Load the Kubernetes client only here, because it is not needed when --state reads the objects from files.
   const { connectAndListClusterObjects } = await import("../../admin/manifests/cluster.ts")
-  const { objects, namespace, warnings } = await connectAndListClusterObjects(
+  const { objects, namespace, listErrors } = await connectAndListClusterObjects(
     options,
     installNamespace,
     "everything",
     extraCollections,
   )
-  return { objects: createKubernetesObjectMap(objects, installNamespace), namespace, warnings }
+  return {
+    objects: createKubernetesObjectMap(objects, installNamespace),
+    namespace,
+    warnings: [...listErrors.values()],
+  }
 }
 
 /** The current objects of a cluster. `warnings` has an error message for each optional kind that could not be listed. */
