@@ -63,10 +63,7 @@ export interface SpeakerConfig
   }
   /** The FRR backend. Absent for native BGP. */
   readonly frr?: { readonly mode: "frr" | "frr-k8s"; readonly secrets: BgpPasswordSecretHandling }
-  /**
-   * The witness (an external store that detects split brains), and what to do about a split brain. Absent if none is
-   * configured.
-   */
+  /** The external store that detects split brains, and what to do about one. Absent if no witness is configured. */
   readonly witness?: { readonly store: SplitBrainWitnessStore; readonly onSplit: SplitBrainAction }
   /** The TCP ports on which this speaker checks that other nodes are alive. Requires gossip. Absent if nodes are not checked. */
   readonly nodeWatch?: NodeProbeTcpPorts
@@ -125,10 +122,7 @@ interface SpeakerState {
   readonly lastTable: DesiredStateReplica<GlobalLayer2Settings, Ip, Layer2AddressRole>
   /** A copy of the desired BGP peers and routes. The `peers` actor gets it back after a restart. */
   readonly lastPeers: DesiredStateReplica<DesiredPeersWithoutRoutes, string, RoutesForPrefix>
-  /**
-   * The current gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first key
-   * rotation.
-   */
+  /** The gossip encryption keys, which are sent to the gossip thread after each restart. Absent before the first rotation. */
   readonly keyring?: GossipKeyring
   /** True if `troupe drain` drained this node. It is sent again to a restarted announcer. */
   readonly isDrained: boolean
@@ -228,8 +222,7 @@ export const speakerActor: Actor<SpeakerConfig, SpeakerState, Message> = {
         ignoreExcludeLoadBalancer,
         livenessConfig: config.livenessConfig,
       }),
-      // The mailbox is large because the API server's initial list arrives all at once. A dropped object would stay missing until
-      // it changes.
+      // The API server's initial list arrives all at once, and a dropped object would stay missing until it changes.
       mailbox: { capacity: 1_000_000, overflow: "drop-newest" },
       started: () => ({ kind: "announcer-started" }),
     })
@@ -484,7 +477,7 @@ async function handOver(
   const logFields = { op: "shutdown", event: "handOver" }
   if (withoutSuccessor.length > 0) {
     const [service] = withoutSuccessor
-    context.log.warn("no other node can announce these services", {
+    context.log.warn("no other node can take over some of the Services", {
       ...logFields,
       services: withoutSuccessor.length,
       service,

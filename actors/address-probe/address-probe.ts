@@ -116,7 +116,7 @@ async function handleRequest(state: AddressProbeState, context: Context<Message>
     encodeAddressProbeResult(request, nodeName, result.ok ? result.value : { kind: "failed" }),
   )
   if (!written.ok)
-    context.log.warn("cannot report the result of an address probe", {
+    context.log.warn("cannot write the result of an address conflict probe to the ConfigMap", {
       configMap: addressProbeConfigMapName,
       error: written.error,
     })

@@ -29,16 +29,12 @@ export interface AllocatorConfig {
   /** The `loadBalancerClass` of the Services to manage. Empty selects Services without a class. */
   readonly loadBalancerClass: string
   readonly namespace: string
-  /**
-   * How long a released address stays reserved for its former Service, and the ConfigMap that records it. Absent if retention
-   * is off.
-   */
+  /** How long a released address stays reserved for its former Service, and where that is stored. Absent if retention is off. */
   readonly retention?: { readonly durationMs: number; readonly store: ConfigMapStore }
   /** The ConfigMap through which speakers get probe requests (`troupe.dev/probe-before-assign`). Absent if probes are off. */
   readonly probeStore?: ConfigMapStore
 }
 
-/** The allocator's record of a pool and its actor. */
 interface PoolActorEntry {
   readonly pool: Pool
   readonly ref: ActorRef<PoolMessage>
@@ -103,8 +99,8 @@ export interface AllocatorState {
   retentionSync: RetainedAddressPersister | undefined
   readonly probes: ConflictProbeCoordinator | undefined
   /**
-   * The Services whose previous address belongs to no existing pool. They wait in case that pool is about to be created. The
-   * set exists only for a few seconds after any pool is created.
+   * The Services that wait for the pool of their previous address to be created. The set exists only for a few seconds after any
+   * pool is created.
    */
   waitingForPool: Set<ServiceKey> | undefined
   /** The Services whose actor crashed during a reconcile, each with the kind of reconcile to repeat after the restart. */
@@ -117,10 +113,7 @@ export interface AllocatorState {
   readonly deciding: WorkQueueMetricsRecorder
   /** The work queue metrics of configuration changes. */
   readonly configuring: WorkQueueMetricsRecorder
-  /**
-   * The number of Service and configuration updates. `updateErrors` counts those that left a Service without an
-   * address.
-   */
+  /** The number of Service and configuration updates. `updateErrors` counts those that left a Service without an address. */
   updates: number
   updateErrors: number
   /** True once every Service from the initial list has been reconciled. */

@@ -81,7 +81,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
     case "connection": {
       const { connected, reason } = message
       if (connected) context.log.info("connected to the API server", { reason })
-      else context.log.warn("the API server is unreachable; existing assignments are kept", { reason })
+      else context.log.warn("the API server is unreachable, but Services keep their addresses", { reason })
       return
     }
     case "pool-up": {
@@ -90,8 +90,7 @@ function handleMessage(state: AllocatorState, message: Message, context: Allocat
       const isRestart = pool.incarnation !== undefined
       pool.incarnation = message.incarnation
       state.arePoolsUp = haveAllPoolActorsStarted(state)
-      // A restarted pool actor has lost its allocations, so register the Services' addresses with it again. On its first start,
-      // loading the configuration has already triggered this.
+      // A restarted pool actor has lost its allocations, so register the Services' addresses with it again.
       return isRestart ? startAllocatorResync(state, new Set([message.pool])) : undefined
     }
     case "pool-counters": {
@@ -155,7 +154,7 @@ function onProbeResults(state: AllocatorState, data: ConfigMapData | "timeout", 
   // Record the Event on the Service that would have been assigned the address.
   const { key, uid } = state.services.get(services[0] ?? "")?.facts ?? {}
   if (mac === undefined || key === undefined || uid === undefined) return
-  const message = `Skipped ${address}: the host with MAC ${mac} answered a probe for it`
+  const message = `Skipped ${address} because the host with MAC ${mac} already uses it`
   context.log.warn(message, { op: "allocateIPs", service: key, ip: address, mac })
   const event = { key, uid, type: "Warning", reason: "AddressSkipped", message } as const
   context.send(state.config.writer, { kind: "event", event: { ...event, component: "metallb-controller" } })

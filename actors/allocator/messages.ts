@@ -41,10 +41,7 @@ import type { Context } from "../../supervision/actor.ts"
 export type PoolMessage =
   /** Allows the pool to assign free addresses. Sent once the addresses that Services already have are registered. */
   | { readonly kind: "serve" }
-  /**
-   * Updates the reasons to avoid addresses of the pool: retention for a Service, a known other use, or a probe result. Only the
-   * listed addresses are affected.
-   */
+  /** Tells the pool which of the listed addresses are retained for a Service, are used elsewhere, or have been probed. */
   | { readonly kind: "reserve"; readonly reservations: PoolReservations }
   /** Registers addresses that a Service already has. The pool accepts this even before it is allowed to assign new addresses. */
   | {
@@ -65,10 +62,7 @@ export type PoolReply =
 /** A request to a Service's actor to reconcile the Service. Only one reconcile runs at a time. */
 export interface ServiceReconcileRequest {
   readonly kind: "reconcile"
-  /**
-   * The kind of reconcile. `adopt` only registers the Service's existing addresses with the pools. `converge` is a full reconcile, which
-   * may assign or release addresses.
-   */
+  /** `adopt` only registers the Service's existing addresses with the pools. `converge` may also assign or release addresses. */
   readonly mode: "adopt" | "converge"
   readonly service: ServiceFacts
   readonly pools: PoolActorDirectory
@@ -145,10 +139,7 @@ export type AllocatorInternalMessage =
   | { readonly kind: "retry" | "pool-statuses-due" }
   | { readonly kind: "pool-wait-over" | "retention-due" | "probe-timeout" | "probe-expiry" }
   | { readonly kind: "probe-results"; readonly data: ConfigMapData }
-  /**
-   * Prompts the allocator to schedule its next ConfigMap read or write. Sent when such a request completes or a ConfigMap
-   * changes.
-   */
+  /** Makes the allocator schedule its next ConfigMap request. Sent when a request completes or a ConfigMap changes. */
   | { readonly kind: "wake" }
 
 export type AllocatorContext = Context<AllocatorMessage | AllocatorInternalMessage>
@@ -186,9 +177,7 @@ export interface AllocatorMetrics {
     readonly stale: boolean
     readonly errors: readonly ValidationError[]
   }
-  /**
-   * True once all existing Services have been reconciled. Also true if that cannot start because the configuration is invalid.
-   */
+  /** True once all existing Services have been reconciled, or if an invalid configuration prevents that. */
   readonly isReady: boolean
 }
 

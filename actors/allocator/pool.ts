@@ -14,10 +14,7 @@ export interface PoolActorConfig {
 interface PoolState {
   readonly allocator: ActorRef<AllocatorInternalMessage>
   readonly addresses: PoolAllocator
-  /**
-   * True once all existing addresses are registered with the pool. Before that, an address that looks free may be in
-   * use.
-   */
+  /** True once all existing addresses are registered with the pool. Before that, an address that looks free may be in use. */
   readonly isServing: boolean
   /** The address usage counters that were last sent to the allocator. */
   readonly lastSent: PoolAddressCounts
@@ -29,8 +26,7 @@ export const poolActor: Actor<PoolActorConfig, PoolState, PoolMessage> = {
   start({ pool, allocator }, context) {
     const addresses = new PoolAllocator(pool)
     const state: PoolState = { allocator, addresses, isServing: false, lastSent: addresses.getCounters() }
-    // `context.self` addresses only this instance of the pool actor. A `serve` message meant for an earlier instance therefore
-    // cannot make a restarted pool assign addresses too early.
+    // Send a reference to this instance, so that a `serve` message meant for it cannot reach a restarted pool actor.
     context.send(allocator, { kind: "pool-up", pool: pool.name, incarnation: context.self })
     return sendCounters(state, context)
   },

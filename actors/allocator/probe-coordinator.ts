@@ -18,10 +18,7 @@ const timeoutMs = 2_000
 const maxNodes = 3
 /** How long the result of an address conflict probe stays valid, for a free address and for one in use. */
 const validForMs = { free: 10_000, conflict: 60_000 } as const
-/**
- * The maximum number of stored probe results. It bounds memory and the ConfigMap if a host answers for a whole pool, as
- * with proxy ARP.
- */
+/** Limits the stored probe results, in memory and in the ConfigMap, in case a host answers for a whole pool (proxy ARP). */
 const maxResults = 4_096
 
 /**
@@ -64,10 +61,7 @@ export class ConflictProbeCoordinator {
     this.#context = context
   }
 
-  /**
-   * Stores the configuration, and starts watching the ConfigMap that carries address probe requests and results. Call it only
-   * if a pool enables these probes.
-   */
+  /** Stores the configuration and watches the ConfigMap of probe requests and results. Call it only if a pool enables probes. */
   configure(configuration: ConfigurationFacts): void {
     this.#configuration = configuration
     for (const node of this.#inconclusiveAtMs.keys())
@@ -86,10 +80,7 @@ export class ConflictProbeCoordinator {
     setOrDelete(this.#waiting, key, address)
   }
 
-  /**
-   * Returns true if the Service's address conflict probe timed out, and clears that flag. The Service then gets its address
-   * without a probe.
-   */
+  /** Returns and clears whether the Service's conflict probe timed out. If so, the Service gets its address without a probe. */
   takeTimeout(key: ServiceKey): boolean {
     return this.#timedOut.delete(key)
   }
@@ -102,10 +93,7 @@ export class ConflictProbeCoordinator {
     this.#setResult(address, { kind: "free" })
   }
 
-  /**
-   * Starts the next address probe, and writes the request and the known conflicts to the ConfigMap. Does not wait for the
-   * write.
-   */
+  /** Starts the next address probe. Writes the request and the known conflicts to the ConfigMap in the background. */
   advance(): void {
     const context = this.#context
     const [address] = this.#waiting.values()

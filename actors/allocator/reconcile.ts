@@ -70,8 +70,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
     if ([...state.crashed.values()].includes("adopt")) return
     state.phase = "serving"
     state.reservations.markAllChanged()
-    // Requeue the Services to sort them again. The order depends on the addresses retained for them, which may have been loaded
-    // only now.
+    // Requeue the Services, because their order depends on the retained addresses, which may have just been loaded.
     for (const key of Array.from(state.converging)) enqueueServiceForAllocation(state, key)
     for (const { incarnation } of pools.values()) if (incarnation) context.send(incarnation, { kind: "serve" })
   }
@@ -83,10 +82,7 @@ export function reconcileNextService(state: AllocatorState, context: AllocatorCo
   context.log.info("initial sync complete", { services: state.services.size })
 }
 
-/**
- * Postpones a Service whose previous address belongs to a pool that does not exist yet but may be created soon. Returns true if
- * the Service was postponed.
- */
+/** Postpones a Service if the pool of its previous address is missing but may be created soon. Returns true if it did. */
 function deferForPool(state: AllocatorState, key: ServiceKey): boolean {
   const { waitingForPool, reservations, directory } = state
   const facts = state.services.get(key)?.facts
@@ -103,7 +99,7 @@ function sendReservations({ reservations: all, directory }: AllocatorState, cont
   }
 }
 
-/** Lets the Service's current addresses be reassigned without an ARP or NDP conflict probe, in case the Service releases them. */
+/** Marks the Service's addresses as needing no ARP or NDP conflict probe, in case the Service releases them. */
 export function exemptFromConflictProbe({ probes, directory }: AllocatorState, { last }: ServiceActorEntry): void {
   for (const [pool, addresses] of last?.assignment?.byPool ?? [])
     if (directory.definitions.get(pool)?.probeBeforeAssign) for (const address of addresses) probes?.exempt(address)

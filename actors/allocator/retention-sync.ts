@@ -111,7 +111,7 @@ export class RetainedAddressPersister {
     const result = await this.#store.read()
     const nowMs = this.#context.environment.clock.wallMs()
     if (result.ok) this.#merge(result.value, nowMs)
-    else this.#fail("cannot read retained addresses; allocation continues without them", result.error)
+    else this.#fail("cannot read the retained addresses, so allocation continues without them", result.error)
     this.#table.prune(nowMs)
     this.isLoaded ||= result.ok || this.#failures >= maxInitialReads
   }
@@ -120,8 +120,8 @@ export class RetainedAddressPersister {
     const text = stored?.data["assignments"]
     const { records, invalidLines } = parseAddressRetentionRecords(text ?? "")
     const isIntact = text !== undefined && invalidLines.length === 0
-    // Records that are missing from a damaged ConfigMap were lost, not deleted on purpose. Leave them out of the merge base, so
-    // that the three-way merge keeps the copies in memory.
+    // A damaged ConfigMap may have lost records. Leave them out of the base of the three-way merge, which would otherwise treat
+    // them as deleted and drop them from memory too.
     const base = [...parseAddressRetentionRecords(this.#storedText).records].filter(
       ([key]) => isIntact || records.has(key),
     )
@@ -129,7 +129,7 @@ export class RetainedAddressPersister {
     if (!isIntact && this.#table.retentionMs > 0 && (stored !== undefined || this.#isExpected)) {
       this.errors++
       const problem = stored === undefined ? "missing" : "damaged"
-      const message = `the ConfigMap of retained addresses is ${problem}; rebuilding it from the known assignments`
+      const message = `rebuilding the ${problem} ConfigMap of retained addresses from the known assignments`
       this.#context.log.warn(message, { ...fields, invalidLines: invalidLines.length })
     }
     this.#stored = stored
@@ -150,7 +150,7 @@ export class RetainedAddressPersister {
       const result = await this.#store.apply(data, this.#stored?.resourceVersion)
       this.#isStale = !result.ok && result.error === "conflict"
       if (this.#isStale) return
-      if (!result.ok) return this.#fail("cannot save retained addresses; a restart would lose them", result.error)
+      if (!result.ok) return this.#fail("cannot save retained addresses, so a restart may lose them", result.error)
       this.#stored = { data, resourceVersion: result.value }
       this.#isExpected = true
     }

@@ -37,9 +37,7 @@ import type { AddressAssignment } from "../../decisions/allocation/pool-allocato
 import { getAddressSharingConstraints } from "../../decisions/allocation/request.ts"
 import { groupByPermittedPool } from "../../decisions/allocation/assign.ts"
 
-/**
- * The timeout of a request to a pool or to the status writer. Both reply from memory, so a timeout indicates a failure.
- */
+/** The timeout of a request to a pool or to the status writer. Both reply from memory, so a timeout means a failure. */
 const requestTimeoutMs = 10_000
 
 export interface ServiceAllocationConfig {
@@ -98,9 +96,8 @@ async function fetchPendingWrite(
     (replyTo) => ({ kind: "pending-write", key, replyTo }),
     requestTimeoutMs,
   )
-  // Without the writer's reply, a pending status write could be missed. Crash, so that the reconcile is repeated after the
-  // restart.
-  if (!reply.ok) throw new Error("the status writer did not reply")
+  // Without the reply, a pending status write could be missed. Crash, so that the reconcile is repeated.
+  if (!reply.ok) throw new Error(`the status writer did not reply to a query about Service ${key}`)
   const pendingWrite = reply.value
   if (pendingWrite === undefined || isStatusWritePending(pendingWrite, facts)) return pendingWrite
   context.send(writer, { kind: "settled", key })
@@ -128,10 +125,7 @@ const toResult = (
   verdict,
 })
 
-/**
- * Registers the addresses that a Service already has with their pools. After a restart, they are read from the Service's
- * status.
- */
+/** Registers a Service's existing addresses with their pools. After a restart, they are read from the Service's status. */
 async function adopt(
   state: ServiceState,
   observed: ObservedService,
@@ -141,8 +135,7 @@ async function adopt(
   const wanted = state.assignment ?? readAddressAssignment(observed.effective)
   const byPool = wanted && groupByPermittedPool(observed.effective, pools.definitions, wanted.addresses)
   if (wanted === undefined || !byPool?.ok) {
-    // The Service has no addresses that it can keep. It gets new ones later, once the other Services have registered theirs
-    // with the pools.
+    // The Service has no addresses that it can keep. It gets new ones after the other Services have registered theirs.
     const isCertain = state.isCertain && state.assignment === undefined
     const next = { ...state, assignment: undefined, isCertain }
     return [next, toResult("done", next)]
@@ -202,8 +195,8 @@ async function decideAndApply(
 }
 
 /**
- * Returns a "pool exhausted" response if the pool is known to be full, which saves a request. Returns undefined if the pool may
- * have allocated an address to this Service, because the Service could have just released that address.
+ * Returns a cached "pool exhausted" response, if any. A Service that may have an address in the pool gets none, because it may
+ * have just released that address.
  */
 const findCachedResponse = (
   { isCertain, assignment }: ServiceState,
@@ -214,10 +207,7 @@ const findCachedResponse = (
     ? findCachedPoolExhaustedResponse(exhausted, request)
     : undefined
 
-/**
- * Returns true if a reconcile may have released an address. If the Service's earlier addresses were not fully known, it assumes
- * that one was released.
- */
+/** Returns true if a reconcile released an address or port, or if the Service's earlier addresses were not fully known. */
 const mayHaveReleased = (before: ServiceState, current: ServiceState): boolean =>
   !before.isCertain || hasReleasedAddressOrPort(before.assignment, current.assignment)
 
@@ -318,6 +308,6 @@ const buildOverwrittenEvent = (manager: string) =>
 
 function getPoolRef({ refs }: PoolActorDirectory, name: string) {
   const found = refs.get(name)
-  if (found === undefined) throw new Error(`cannot allocate from pool ${name}: the pool has no actor`)
+  if (found === undefined) throw new Error(`cannot allocate from pool ${name} because its actor does not exist`)
   return found
 }

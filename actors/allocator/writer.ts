@@ -25,7 +25,6 @@ type Message =
   | { readonly kind: "outcome"; readonly key: ServiceKey; readonly outcome: ServiceStatusWriteResult }
   | { readonly kind: "retry"; readonly key: ServiceKey }
 
-/** The state of one Service's status write. */
 interface Entry extends PendingStatusWrite {
   /**
    * The `resourceVersion` that the Service must still have for the write to succeed. It comes from the watch, or from this

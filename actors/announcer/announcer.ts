@@ -100,7 +100,7 @@ function propagateChanges(before: AnnouncerState, state: AnnouncerState, context
     joinWhenReady(state, context)
     if (!isSame(getLayer2TableAndRouteInputs(before), getLayer2TableAndRouteInputs(state))) {
       state.pending.isDirty = true
-      // If the cluster state changed, the Services are re-evaluated first, and that step schedules the publishing.
+      // A changed cluster view makes the announcer re-evaluate the Services, which schedules the publishing anyway.
       if (state.view === before.view) scheduleAnnouncementPublishing(state, context)
     }
   }
@@ -120,7 +120,7 @@ const isSame = <Parts extends object>(a: Parts, b: Parts): boolean =>
 function onEndpoints(
   state: AnnouncerState,
   key: ServiceKey,
-  all: EndpointFacts,
+  allEndpoints: EndpointFacts,
   context: Context<AnnouncerMessage>,
 ): void {
   const { facts, view } = state
@@ -130,8 +130,8 @@ function onEndpoints(
   const before = { counted: facts.endpoints.get(key), stabilizing: facts.stabilizing.get(key) }
   const nowMs = context.environment.clock.monotonicMs()
   const { counted, stabilizing } = mayWait
-    ? selectStableEndpoints(all, before, nowMs)
-    : { counted: all, stabilizing: undefined }
+    ? selectStableEndpoints(allEndpoints, before, nowMs)
+    : { counted: allEndpoints, stabilizing: undefined }
   setOrDelete(facts.stabilizing, key, stabilizing)
   if (stabilizing !== undefined)
     context.timers.set(`endpoints:${key}`, Math.ceil(stabilizing.dueMs - nowMs), { kind: "endpoints-due", key })
@@ -223,8 +223,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       if (onAnnouncedServiceActorStarted(state, message.key, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "evaluate-due":
-      // If Services are being re-evaluated, their results trigger the publishing of addresses and routes. Otherwise schedule it
-      // now.
+      // The result of each evaluation schedules the publishing. If there is nothing to evaluate, schedule it here.
       if (!evaluateQueuedAnnouncements(state, context)) scheduleAnnouncementPublishing(state, context)
       return
     case "decided":
@@ -237,7 +236,7 @@ function handle(state: AnnouncerState, message: AnnouncerMessage, context: Conte
       return
     case "drain":
       if (message.isDrained === drain.isDrained) return
-      context.log.info(message.isDrained ? "draining: this node hands over its addresses" : "drain ended", {
+      context.log.info(message.isDrained ? "this node is being drained" : "the manual drain has ended", {
         event: message.isDrained ? "drain" : "undrain",
         node: config.nodeName,
       })
@@ -329,10 +328,7 @@ function joinWhenReady(state: AnnouncerState, context: Context<AnnouncerMessage>
   if (membership.received !== undefined && !membership.isSettled) scheduleAcceptMembers(state, context)
 }
 
-/**
- * The delay before the speaker logs why it has not joined gossip. A node with little CPU time needs some seconds to
- * start.
- */
+/** The delay before the speaker logs why it has not joined gossip. A node that is short of CPU needs seconds to start. */
 const joinWarningDelayMs = 10_000
 
 /** Logs why this node has not joined the other speakers in gossip, once per reason. */
@@ -344,7 +340,7 @@ function logJoinBlocker(
   const missing = describeGossipJoinBlocker(state)
   if (missing === undefined) return
   if (missing !== lastLogged)
-    log.warn(`this speaker has not joined all other speakers yet; waiting for ${missing}`, { op: "memberDiscovery" })
+    log.warn(`this speaker has not fully joined gossip and is waiting for ${missing}`, { op: "memberDiscovery" })
   timers.set("joining", joinWarningDelayMs, { kind: "joining-due", lastLogged: missing })
 }
 

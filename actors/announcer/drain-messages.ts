@@ -1,9 +1,7 @@
 import type { ServiceKey } from "../../config/facts.ts"
 import type { NodeIneligibleReason } from "../../decisions/announcement/node-eligibility.ts"
 
-/**
- * A summary of which Services move to other nodes at shutdown. The announcer sends it after it has updated the layer 2 thread.
- */
+/** Which Services move to other nodes at shutdown. The announcer sends this after it has updated the layer 2 thread. */
 export interface ShutdownHandOverPlan {
   readonly kind: "prepared"
   /** The number of Services that another node takes over. */
@@ -40,10 +38,7 @@ export interface ServiceDrainProgress {
    * - `unannounced`: no other node can announce the Service.
    */
   readonly state: "announced" | "handing-over" | "moved" | "retained" | "unannounced"
-  /**
-   * The node that answers ARP and NDP for the Service after the drain. Absent if there is no such node, or if the protocol is
-   * BGP.
-   */
+  /** The node that answers ARP and NDP for the Service after the drain. Absent if there is none, and for BGP. */
   readonly to?: string
   /** True if no other node can announce the Service. */
   readonly isOnlyCandidate: boolean

@@ -21,8 +21,7 @@ import { findServicePool } from "../../decisions/announcement/service-pool.ts"
 export function computeDrainStatus(state: AnnouncerState, { sessions }: BgpPeeringStatus, nowMs: number): DrainStatus {
   const { config, drain, view, facts } = state
   const node = config.nodeName
-  // Predicting the effect of a drain requires the list of speakers that do not support drains. `view` has that list only during
-  // a real drain, so compute it here.
+  // The prediction needs the speakers that do not support drains, which `view` lists only during a real drain.
   const drains = findDrainedNodes({ ...drain, isDrained: true }, state.members, node)
   const services =
     view === undefined

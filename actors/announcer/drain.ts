@@ -25,26 +25,17 @@ export interface DrainState {
   readonly isPublished: boolean
   /** True while the speaker shuts down. */
   readonly isLeaving: boolean
-  /**
-   * The Services that must be re-evaluated before this node tells other speakers that it is drained. Undefined if no such
-   * update is pending.
-   */
+  /** The Services to re-evaluate before this node tells other speakers that it is drained. Undefined if that is not pending. */
   readonly waitingFor: Set<ServiceKey> | undefined
-  /** The actor to which the summary of address hand-overs is sent during a shutdown, if any. */
+  /** The recipient of the `ShutdownHandOverPlan`. Set only during a shutdown. */
   readonly replyTo: ActorRef<ShutdownHandOverPlan> | undefined
-  /**
-   * The time at which each address started to move to another node. An entry is removed when the layer 2 thread reports the
-   * result.
-   */
+  /** When each address started to move to another node. An entry is removed when the layer 2 thread reports the result. */
   readonly handingOver: Map<string, number>
   /** The number of address hand-overs that the new leader confirmed, and the number that timed out. */
   readonly handOvers: { confirmed: number; timeout: number }
 }
 
-/**
- * Creates the initial drain state. Its collections and counters are mutated in place, because a drain may move 10,000
- * addresses.
- */
+/** Creates the drain state. Its collections and counters are mutated in place, because a drain may move 10,000 addresses. */
 export const createDrainState = (): DrainState => ({
   isDrained: false,
   isPublished: false,
@@ -55,10 +46,7 @@ export const createDrainState = (): DrainState => ({
   handOvers: { confirmed: 0, timeout: 0 },
 })
 
-/**
- * Returns the Services to re-evaluate before this node tells other speakers that it is drained. These are all Services whose
- * actor has started.
- */
+/** Returns all Services whose actor has started. They must be re-evaluated before other speakers learn of a drain. */
 export const listServicesToReevaluateForDrain = (
   records: AnnouncerServiceRecords,
   canDecide: boolean,

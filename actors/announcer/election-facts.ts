@@ -50,8 +50,8 @@ export function collectElectionPolicyInputs(
     if (nodeMeta !== undefined) metas.set(name, nodeMeta)
     if (!isLiveGossipMember(member) || (nodeMeta !== undefined && nodeMeta.version >= minMetaVersionForElectionPolicy))
       continue
-    const problem = nodeMeta === undefined ? "is not a Troupe speaker" : "does not support election policies"
-    return { kind: "off", reason: `${name} ${problem}` }
+    const problem = nodeMeta === undefined ? "does not run a Troupe speaker" : "does not support election policies"
+    return { kind: "off", reason: `node ${name} ${problem}` }
   }
   const liveness = decideFastFailoverState(config, members)
   if (liveness === "on") return buildElectionPolicyInputs(metas, spread)
@@ -92,10 +92,7 @@ function listSpreadEntries({ records, endpoints }: AnnouncerFacts, view: Cluster
   return [...byIp.values()].sort((a, b) => (a.ip < b.ip ? -1 : 1))
 }
 
-/**
- * Returns a Service's address and candidate nodes for the election policy `spread`, or undefined if it does not use that
- * policy.
- */
+/** Returns a Service's address and candidate nodes, or undefined if it does not use the election policy `spread`. */
 function buildSpreadEntry(
   service: ServiceFacts,
   endpoints: EndpointFacts | undefined,

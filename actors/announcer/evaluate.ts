@@ -29,10 +29,7 @@ import { type AnnouncementDecisionResult, announcedServiceActor } from "./servic
 import type { AnnouncerState } from "./state.ts"
 import type { AnnouncerMessage } from "./wiring.ts"
 
-/**
- * Builds the snapshot of nodes, speakers and configuration against which all Services are evaluated. Returns undefined if there
- * is no valid configuration.
- */
+/** Returns the snapshot of nodes, speakers and configuration for evaluating Services, if there is a valid configuration. */
 function buildView(state: AnnouncerState): ClusterView | undefined {
   const { config, configuration, facts, members, layer2, drain, spreadPolicy } = state
   const { snapshot } = configuration
@@ -103,8 +100,8 @@ export function refreshClusterView(state: AnnouncerState, context: Context<Annou
   state.view = view
   logElection(before?.election, view?.election, context)
   if (before === undefined || view === undefined) return queueAllAnnouncementDecisions(state, context)
-  // Schedule an evaluation even if no Service is affected. The layer 2 or BGP settings may have changed, or the election policy
-  // `spread` may now distribute the addresses differently.
+  // Schedule an evaluation even if no Service is affected, because the layer 2 or BGP settings or the result of the election
+  // policy `spread` may have changed.
   if (scheduleEvaluation(state, context)) queueAffected(state, before, view)
 }
 
@@ -112,8 +109,8 @@ function queueAffected(state: AnnouncerState, before: ClusterView, view: Cluster
   const { facts, pending } = state
   const change = compareClusterViews(before, view)
   if (change === "all") return queueAll(state)
-  // The `reports` actor needs to know how many nodes advertise each Service. A change to a BGPPeer's node selector can change
-  // that number without affecting this node's announcements.
+  // Update the `reports` actor even if this node's announcements stay the same. A BGPPeer's node selector can change how many
+  // nodes advertise a Service.
   const { peers } = view.snapshot
   const hasSamePeers =
     peers.every(({ nodeSelectors }) => nodeSelectors.length === 0) && isDeepStrictEqual(peers, before.snapshot.peers)
@@ -138,8 +135,8 @@ function logElection(
   { log }: Context<AnnouncerMessage>,
 ): void {
   if (now === undefined || (before?.kind === now.kind && (now.kind === "on" || isDeepStrictEqual(before, now)))) return
-  if (now.kind === "on") return log.info("election policies are active", { event: "electionPolicies" })
-  log.warn("layer 2 election policies are off; announcing nodes are chosen by hash, as in MetalLB", {
+  if (now.kind === "on") return log.info("layer 2 election policies are active", { event: "electionPolicies" })
+  log.warn("layer 2 election policies are off, so announcing nodes are chosen by hash, as in MetalLB", {
     event: "electionPolicies",
     reason: now.reason,
   })
@@ -197,10 +194,7 @@ export function evaluateQueuedAnnouncements(state: AnnouncerState, context: Cont
   return requestCount > 0
 }
 
-/**
- * Services that share an address elect one leader together. Repeats that election, and requeues the Services whose result
- * changed.
- */
+/** Repeats the joint leader election of Services that share an address, and requeues those whose result changed. */
 function renewSharing(state: AnnouncerState): void {
   const { facts, pending, view } = state
   if (view === undefined) return
@@ -249,10 +243,7 @@ function requestDecision(
   return true
 }
 
-/**
- * Stores a changed Service and queues it for an announcement decision. Starts an actor for a new LoadBalancer Service of this
- * class.
- */
+/** Stores a changed Service and queues it for evaluation. Starts an actor for a new LoadBalancer Service of this class. */
 export function onServiceChanged(
   state: AnnouncerState,
   key: ServiceKey,
@@ -278,10 +269,7 @@ export function onServiceChanged(
   queueAnnouncementDecision(state, key, context)
 }
 
-/**
- * The announcer stops waiting for a Service whose actor has started more often than this without returning a result. It then
- * publishes the other Services.
- */
+/** How often a Service's actor may start without a result before the announcer publishes the other Services without it. */
 const maxBlockingStarts = 3
 
 /**

@@ -23,10 +23,7 @@ export interface AnnouncerFacts {
   readonly endpoints: Map<ServiceKey, EndpointFacts>
   /** The Services with new endpoints that elections do not use yet. Mutated in place. */
   readonly stabilizing: Map<ServiceKey, EndpointStabilizationState>
-  /**
-   * The Services whose endpoints have arrived since the watch last started. When the watch has synced, the cached endpoints of
-   * all other Services are removed.
-   */
+  /** The Services whose endpoints have arrived since the watch started. When it has synced, all other endpoints are removed. */
   readonly listedEndpoints: Set<ServiceKey>
   readonly nodes: ReadonlyMap<string, NodeFacts>
   /** True once the Kubernetes watches have delivered their initial list of objects. */

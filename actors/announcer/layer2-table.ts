@@ -41,10 +41,7 @@ export const createLayer2TableState = (table: Layer2TableState["table"]): Layer2
   yielded: new Map(),
 })
 
-/**
- * How long the announcer remembers that this node took over or gave up an address. After this time, the layer 2 thread's
- * periodic report includes the change.
- */
+/** How long the announcer remembers a take-over or loss of an address. By then, the layer 2 thread has reported it. */
 const reportWithinMs = 1500
 
 const isRecent = (atMs: number | undefined, nowMs: number): boolean =>
@@ -82,8 +79,8 @@ export function recordAddressOwnershipChange(
 }
 
 /**
- * Returns two predicates for an address: whether this node has just taken it over from a failed node, and whether this node has
- * stopped announcing it because another device answers for it.
+ * Returns two predicates. `isJustTaken` is true for an address that this node has just taken over from a failed node. `isYielded`
+ * is true for one that it stopped announcing because another device answers for it.
  */
 export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2TableState, nowMs: number) {
   const reported = new Set<string>(report?.liveness?.yielded)
@@ -97,10 +94,7 @@ export function createAddressOwnershipChecks({ report, taken, yielded }: Layer2T
 export interface Layer2TableFacts {
   readonly config: Pick<AnnouncerConfig, "livenessConfig">
   readonly facts: Pick<AnnouncerFacts, "records" | "byAddress">
-  /**
-   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
-   * in the witness, the external store that detects split brains.
-   */
+  /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
   /** The addresses that this node took over from failed nodes. */
   readonly taken: ReadonlySet<Ip>

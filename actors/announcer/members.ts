@@ -93,9 +93,8 @@ function listsAllSpeakers(
 const syncIntervalMs = 5_000
 
 /**
- * Decides whether to exchange gossip state (push/pull) at once with a member that also announces one of this node's addresses.
- * One of the two nodes has outdated state, and the periodic exchange takes 30 seconds or more. `syncWith` is that member's
- * name, or undefined if the event is of another kind or an exchange was requested recently.
+ * Decides whether to exchange gossip state (push/pull) now with a member that also announces one of this node's addresses. One of
+ * the two has outdated state, and the periodic exchange takes 30 seconds or more. Returns that member as `syncWith`.
  */
 export function planGossipSyncOnAddressConflict(
   members: KnownGossipMembers,
@@ -139,13 +138,12 @@ export function decideFastFailoverState(
   if (byName.size === 0) return { off: "gossip is starting" }
   const sendsHeartbeats = ({ nodeMeta }: GossipMember) => nodeMeta !== undefined && nodeMeta.isLivenessOff !== true
   const other = byName.values().find((member) => isLiveGossipMember(member) && !sendsHeartbeats(member))
-  return other === undefined ? "on" : { off: `${other.name} does not send heartbeats` }
+  return other === undefined ? "on" : { off: `node ${other.name} does not send heartbeats` }
 }
 
 /**
- * Stores the latest gossip member list. Once the speaker has stopped waiting for members at start-up, it also rebuilds the
- * `byName` index. A member that gossip has forgotten stays in the index as dead while its Node exists. If nothing changed, the
- * same index object is reused.
+ * Stores the latest gossip member list and, after the start-up wait for members, rebuilds `byName`. A member that gossip has
+ * forgotten stays in `byName` as dead while its Node exists.
  */
 export function withGossipMembership(
   members: KnownGossipMembers,
@@ -190,10 +188,7 @@ function buildMembersFromPods(
   })
 }
 
-/**
- * Returns a member's gossip metadata. Subnets and address claims that are missing, as after a restart, keep their previous
- * values.
- */
+/** Returns a member's gossip metadata. Missing subnets and claims, as after a restart, keep their previous values. */
 function mergeNodeMeta(member: GossipMember, before: NodeMeta | undefined): NodeMeta | undefined {
   const { nodeMeta } = member
   if (nodeMeta === undefined) return isLiveGossipMember(member) ? undefined : before

@@ -112,20 +112,14 @@ export interface ElectionPoliciesStatus {
   readonly state: "on" | "off"
   /** The reason why the layer 2 election policies are not in effect. */
   readonly reason?: string
-  /**
-   * The number of addresses that this node claims under the election policy `sticky`. It includes claims that are not published
-   * because the gossip metadata is full.
-   */
+  /** The number of addresses that this node claims under the election policy `sticky`, even if they do not fit into gossip. */
   readonly claims: number
 }
 
-/** The last report of the witness (the external store that detects split brains), and its effect on this node. */
+/** The last report of the split-brain witness, and its effect on this node. */
 export interface SplitBrainWitnessStatus extends Omit<SplitBrainWitnessReport, "kind"> {
   readonly onSplit: SplitBrainAction
-  /**
-   * The addresses that this node stopped announcing because another node has a newer claim to them in the witness, the external
-   * store that detects split brains.
-   */
+  /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
   readonly yielded: readonly string[]
 }
 

@@ -8,10 +8,7 @@ export interface AnnouncerWorkQueues {
   readonly due: Set<ServiceKey>
   /** True while an `evaluate-due` message, which triggers the evaluation of the queued Services, is waiting in the mailbox. */
   isEvaluating: boolean
-  /**
-   * The addresses whose Services changed. Services that share an address elect one leader together, and that election must be
-   * repeated.
-   */
+  /** The addresses whose Services changed. Services that share such an address must repeat their joint leader election. */
   readonly sharing: Set<Ip>
   /** The addresses whose entry in the layer 2 table must be computed again. */
   readonly addresses: Set<Ip>

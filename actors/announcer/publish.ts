@@ -63,8 +63,8 @@ function publishTable(state: AnnouncerState, view: ClusterView, context: Context
   const { config, facts, layer2, pending, drain, witness, members } = state
   const { table } = layer2
   if (!table.isPublished) {
-    // Do not publish the first address table until every election has used a gossip member list. The table replaces the one
-    // from before the restart, so premature election results would move addresses between nodes.
+    // Publish the first address table only after every election has used a gossip member list. Earlier results may be wrong, and
+    // would move addresses between nodes after a restart.
     if (view.speakers === "unknown" || facts.records.values().some(({ decided }) => decided?.isProvisional === true))
       return
     for (const ip of table.entries.keys()) pending.addresses.add(ip)
@@ -146,8 +146,7 @@ export function resendAnnouncerDesiredState(
 /** Recomputes the addresses that this node claims under the election policy `sticky`, and sets a timer for the next due claim. */
 export function updateStickyElectionClaims(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, members, layer2, witness, sticky, pending } = state
-  // After a restart, keep the existing `sticky` address claims until all Services have been evaluated and the layer 2 address
-  // table is published.
+  // After a restart, keep the `sticky` claims until all Services are evaluated and the layer 2 address table is published.
   if (!layer2.table.isPublished || pending.undecided.size > 0) return
   const nowMs = context.environment.clock.monotonicMs()
   const records: AnnouncerFacts["records"] = state.view?.election?.kind === "on" ? facts.records : new Map()
@@ -176,10 +175,7 @@ export function publishToSplitBrainWitness(state: AnnouncerState, context: Conte
   context.send(config.witness.ref, command)
 }
 
-/**
- * Sends the changed Services to the `reports` actor, which writes their status objects. Waits until every Service has been
- * evaluated.
- */
+/** Sends the changed Services to the `reports` actor, which writes their status. Waits until all Services are evaluated. */
 export function publishServicesToStatusReporter(state: AnnouncerState, context: Context<AnnouncerMessage>): void {
   const { config, facts, view, pending, routes, services, layer2 } = state
   if (!routes.isPublished || view === undefined) return
@@ -222,8 +218,7 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
   const { table } = state.layer2
   const update = table.fullUpdate()
   state.layer2 = { ...state.layer2, isWaiting: update === undefined }
-  // Tell the layer 2 thread which addresses this node took over from failed nodes. Gossip may not have detected the failures
-  // yet.
+  // Tell the layer 2 thread which addresses this node took over, because gossip may not have detected the failures yet.
   const taken = new Set(
     [...listTakenOverAddresses(state.layer2)].filter((ip) => table.entries.get(ip)?.role === "standby"),
   )
@@ -234,10 +229,7 @@ export function resendLayer2Table(state: AnnouncerState, context: Context<Announ
     )
 }
 
-/**
- * Subscribes to a gossip, layer 2 or split-brain witness thread that has just started or restarted, and sends it all the state
- * that it needs.
- */
+/** Subscribes to a gossip, layer 2 or witness thread that has started or restarted, and sends it the state that it needs. */
 export function onSpeakerThreadStarted(
   state: AnnouncerState,
   thread: "gossip" | "layer2" | "witness",

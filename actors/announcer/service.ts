@@ -49,10 +49,7 @@ export interface AnnouncementOutcome {
   readonly layer2Ips: readonly Ip[]
   /** How this node announces the Service, if it does. The same object is reused until the announcement changes. */
   readonly announcement: ServiceAnnouncement | undefined
-  /**
-   * This node's rank among the nodes that can take the Service over. Undefined if it is not a candidate, or fast
-   * fail-over is off.
-   */
+  /** This node's rank among the nodes that can take the Service over. Undefined if it has none or fast fail-over is off. */
   readonly failoverRank: FailoverRank | undefined
   /** The node that answers ARP and NDP for the Service. */
   readonly leader: string | undefined
@@ -141,10 +138,7 @@ function buildOutcome(
   }
 }
 
-/**
- * Returns log texts that explain how election policies, such as `sticky` or `spread`, affected the choice of the announcing
- * node.
- */
+/** Returns log texts that explain how election policies, such as `sticky`, affected the choice of the announcing node. */
 const describePolicyReasons = ({ decision }: AnnouncementVerdict): readonly string[] =>
   decision.kind === "considered"
     ? decision.layer2.reasons.flatMap((reason) =>

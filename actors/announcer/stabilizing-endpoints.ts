@@ -31,22 +31,25 @@ export interface EndpointStabilizationState {
  * the delay as `stabilizing` if any endpoint is held back.
  */
 export function selectStableEndpoints(
-  all: EndpointFacts,
+  allEndpoints: EndpointFacts,
   before: { readonly counted: EndpointFacts | undefined; readonly stabilizing: EndpointStabilizationState | undefined },
   nowMs: number,
 ): { readonly counted: EndpointFacts; readonly stabilizing?: EndpointStabilizationState } {
   const known = listEndpointNodes(listServingEndpoints(before.counted))
-  const established = listServingEndpoints(all).filter(({ nodeName = "" }) => known.has(nodeName))
-  if (established.length === 0) return { counted: all }
+  const established = listServingEndpoints(allEndpoints).filter(({ nodeName = "" }) => known.has(nodeName))
+  if (established.length === 0) return { counted: allEndpoints }
   const waitMs = established.some(isEndpointReady) ? delayMs : shortDelayMs
   const sinceMs = new Map(
-    [...listEndpointNodes(listServingEndpoints(all)).difference(known)]
+    [...listEndpointNodes(listServingEndpoints(allEndpoints)).difference(known)]
       .map((node) => [node, before.stabilizing?.sinceMs.get(node) ?? nowMs] as const)
       .filter(([, atMs]) => nowMs < atMs + waitMs),
   )
-  if (sinceMs.size === 0) return { counted: all }
+  if (sinceMs.size === 0) return { counted: allEndpoints }
   return {
-    counted: { ...all, endpoints: all.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)) },
-    stabilizing: { all, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
+    counted: {
+      ...allEndpoints,
+      endpoints: allEndpoints.endpoints.filter(({ nodeName = "" }) => !sinceMs.has(nodeName)),
+    },
+    stabilizing: { all: allEndpoints, sinceMs, dueMs: Math.min(...sinceMs.values()) + waitMs },
   }
 }

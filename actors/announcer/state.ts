@@ -29,10 +29,7 @@ export interface AnnouncerState {
   sticky: StickyElectionState
   witness: SplitBrainWitnessSyncState
   drain: DrainState
-  /**
-   * The snapshot of nodes, speakers and configuration against which Services are evaluated. Undefined if there is no valid
-   * configuration.
-   */
+  /** The snapshot of nodes, speakers and configuration for evaluating Services. Undefined without a valid configuration. */
   view: ClusterView | undefined
   spreadPolicy: SpreadElectionState
   readonly pending: AnnouncerWorkQueues

@@ -14,56 +14,41 @@ import type { AnnouncerConfig } from "./wiring.ts"
  * claim for such addresses in its gossip metadata, and the newest claim wins. `nodeMeta` is the metadata last sent.
  */
 export interface StickyElectionState {
-  /**
-   * This node's claims under the election policy `sticky`, which keeps addresses on their current node. Undefined until the
-   * layer 2 address table is first published.
-   */
+  /** This node's claims. Undefined until the layer 2 address table is first published. */
   readonly claiming: StickyAddressClaims | undefined
   readonly nodeMeta: NodeMeta | undefined
 }
 
 export const initialStickyElectionState: StickyElectionState = { claiming: undefined, nodeMeta: undefined }
 
-/** An address that this node answers for and that uses the election policy `sticky`, which keeps it on its current node. */
+/** An address that this node answers for and that uses the election policy `sticky`. */
 export interface StickyElectionAddress {
-  /**
-   * True if this node is the address's normal leader: it would win the election with all nodes alive and without the `sticky`
-   * policy.
-   */
+  /** True if this node is the address's normal leader, which wins the election with all nodes alive and without `sticky`. */
   readonly isDefaultLeader: boolean
-  /**
-   * True if this node has just taken the address over from a failed node. Its `sticky` claim is then published without the
-   * usual delay.
-   */
+  /** True if this node has just taken the address over from a failed node. It then claims it without the usual delay. */
   readonly isTakenOver: boolean
 }
 
-/**
- * The addresses that this node claims under the election policy `sticky`, which keeps an address on its current node. Also
- * tracks when further claims are due.
- */
+/** The addresses that this node claims under the election policy `sticky`, and when further claims are due. */
 export interface StickyAddressClaims {
   /** This node's claims to addresses, most important first, because the last ones are dropped if the gossip metadata is full. */
   readonly claims: readonly StickyAddressClaim[]
   /** For each address, the time since which this node has announced it without interruption. */
   readonly sinceMs: ReadonlyMap<Ip, number>
-  /**
-   * The time at which this node next claims an address under the election policy `sticky`, or infinity if no claim is pending.
-   */
+  /** When the next claim is due, or infinity if none is pending. */
   readonly dueMs: number
 }
 
 /**
- * How long this node announces an address before it claims it under the election policy `sticky`. During a gossip partition,
- * two nodes may announce the same address for up to 1.5 seconds. The delay prevents the node that backs off from claiming it.
+ * How long this node announces an address before it claims it. During a gossip partition, two nodes may announce the same address
+ * for up to 1.5 seconds. The delay prevents the node that backs off from claiming it.
  */
 const claimAfterMs = 2000
 const maxEpoch = 65_535
 
 /**
- * Computes which addresses this node claims under the election policy `sticky`, which keeps an address on its current node. A
- * new claim gets a higher sequence number (epoch) than all known claims to the address. So when a network partition ends, the
- * node that took the address over keeps it.
+ * Computes this node's `sticky` claims. A new claim gets a higher sequence number (epoch) than all known claims to the address.
+ * So when a network partition ends, the node that took the address over keeps it.
  */
 export function claimAnnouncedStickyAddresses(
   before: Pick<StickyAddressClaims, "claims" | "sinceMs">,
@@ -90,8 +75,8 @@ export function claimAnnouncedStickyAddresses(
       isDefaultLeader: isDefaultLeader && (claims.get(address)?.isDefaultLeader ?? true),
     })
   }
-  // List first the claims for which this node is not the normal leader, and within each group the existing claims. When the
-  // gossip metadata is full, the last claims are dropped, and their addresses could move to another node.
+  // The last claims are dropped when the gossip metadata is full. So list first the addresses whose normal leader is another
+  // node, because they would move without a claim. Within each group, list the existing claims first.
   const places = new Map(before.claims.map(({ address }, i) => [address, i]))
   const getPlace = (address: number) => places.get(address) ?? before.claims.length
   const inOrder = [...claims].sort(
@@ -101,10 +86,7 @@ export function claimAnnouncedStickyAddresses(
   return { claims: inOrder.map(([address, { epoch }]) => ({ address, epoch })), sinceMs, dueMs }
 }
 
-/**
- * The delay before this node publishes its claim (election policy `sticky`) to an address that it took over. It batches several
- * take-overs into one gossip update.
- */
+/** The delay before this node claims an address that it took over. It batches take-overs into one gossip update. */
 export const stickyClaimAfterTakeoverDelayMs = 10
 
 /** The inputs for computing which addresses this node claims under the election policy `sticky`. */
@@ -113,16 +95,13 @@ export interface StickyElectionClaimInput {
   readonly records: AnnouncerServiceRecords
   readonly members: Pick<KnownGossipMembers, "byName" | "membership">
   readonly layer2: Layer2TableState
-  /**
-   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
-   * in the witness, the external store that detects split brains.
-   */
+  /** The addresses that this node stopped announcing because the split-brain witness has a newer claim from another node. */
   readonly yieldedToWitness: ReadonlySet<string>
 }
 
 /**
- * Computes this node's address claims for the election policy `sticky`. A claim, published through gossip, keeps an address on
- * its current node. It takes effect only once it is published, even on this node, so that all speakers elect the same leader.
+ * Computes this node's `sticky` claims. A claim takes effect only once it is published through gossip, even on this node, so that
+ * all speakers elect the same leader.
  */
 export function computeStickyElectionClaims(
   before: StickyAddressClaims | undefined,
@@ -142,10 +121,7 @@ export function computeStickyElectionClaims(
   return claimAnnouncedStickyAddresses({ claims, sinceMs }, held, (address) => epochs.get(address), nowMs)
 }
 
-/**
- * Returns the addresses that this node claims under the election policy `sticky`. After a restart, they are read back from
- * gossip.
- */
+/** Returns this node's `sticky` claims. After a restart, they are read back from gossip. */
 const getOwnClaims = (
   claiming: StickyAddressClaims | undefined,
   nodeName: string,
@@ -155,10 +131,7 @@ const getOwnClaims = (
   byName.get(nodeName)?.nodeMeta?.claims ??
   membership.received?.find(({ name }) => name === nodeName)?.nodeMeta?.claims
 
-/**
- * Returns the addresses with the election policy `sticky` that this node answers for. The result is empty if the node has no
- * usable interface.
- */
+/** Returns the `sticky` addresses that this node answers for, or none if it has no usable interface. */
 function findHeldAddresses(
   { records, layer2, yieldedToWitness }: StickyElectionClaimInput,
   nowMs: number,
@@ -189,8 +162,7 @@ export function buildOwnGossipMetadata(
   view: ClusterView | undefined,
 ): NodeMeta | undefined {
   if (config.gossip === undefined || config.livenessConfig === undefined || report?.macs === undefined) return undefined
-  // A restarted announcer actor does not know which addresses this node has claimed under the `sticky` election policy.
-  // Wait for gossip to report those claims, because publishing now would overwrite them.
+  // After a restart, wait until gossip reports this node's earlier `sticky` claims. Publishing now would overwrite them.
   if (claiming === undefined && members.membership.received === undefined) return undefined
   return omitUndefined({
     version: nodeMetaVersion,

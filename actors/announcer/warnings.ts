@@ -33,9 +33,8 @@ export function findAnnouncementWarnings({ decision, reasons }: AnnouncementVerd
     if (reason.rule === "conflicting-local-pref") {
       addWarning("error", describeBgpAnnouncementReason(reason), { event: "skipping should announce bgp" })
     } else if (reason.rule === "node-ineligible" && !isIneligibilityIgnoredByMetallb(reason.reason)) {
-      // Warn only in the cases where MetalLB warns. A drain needs no warning: it is intentional, and the route withdrawal is
-      // logged elsewhere.
-      const message = `this node is not eligible to announce Services: ${describeNodeIneligibleReason(reason.reason)}`
+      // Warn only where MetalLB warns. A drain is intentional, and its route withdrawal is logged elsewhere.
+      const message = `this node may not announce Services because ${describeNodeIneligibleReason(reason.reason)}`
       addWarning("warn", message, {
         event: "skipping should announce bgp",
         reason: metallbReasons[reason.reason] ?? "",

@@ -49,9 +49,6 @@ type InternalMessage =
   | { readonly kind: "endpoints-due"; readonly key: ServiceKey }
   /** A timer message that ends the start-up wait for gossip to discover all speakers. */
   | { readonly kind: "settle" }
-  /**
-   * A timer message that logs why this node has not joined gossip yet. The reason is not logged again if it equals
-   * `lastLogged`.
-   */
+  /** A timer message that logs why this node has not joined gossip yet, unless the reason equals `lastLogged`. */
   | { readonly kind: "joining-due"; readonly lastLogged?: string }
   | { readonly kind: "evaluate-due" | "flush" | "check-versions" | "claims-due" | "witness-due" | "reports-due" }

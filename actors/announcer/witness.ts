@@ -11,15 +11,9 @@ import type { Layer2TableState } from "./layer2-table.ts"
 export interface SplitBrainWitnessSyncState {
   readonly report: SplitBrainWitnessReport | undefined
   readonly lastSent: SplitBrainWitnessCommand | undefined
-  /**
-   * The addresses that this node stopped announcing although it is their elected leader. Another node has a newer claim to them
-   * in the witness, the external store that detects split brains.
-   */
+  /** The addresses that this node stopped announcing because the witness has a newer claim from another node. */
   readonly yielded: ReadonlySet<string>
-  /**
-   * For each address conflict with another node, the time since which gossip has seen that node as alive. The key consists of
-   * the address and the node name.
-   */
+  /** When gossip started to see each conflicting node as alive, by address and node name. */
   readonly aliveSinceMs: ReadonlyMap<string, number>
 }
 

@@ -12,7 +12,7 @@ export type SplitBrainAction = "report" | "settle" | "fence"
 /** The valid reactions to a split brain. */
 export const splitBrainActions: readonly SplitBrainAction[] = ["report", "settle", "fence"]
 
-/** The actor that talks to the split-brain witness (an external store), and what to do when it reports a split brain. */
+/** The actor that talks to the witness, and what to do when it reports a split brain. */
 export interface SplitBrainWitnessConnection {
   readonly ref: ActorRef<SplitBrainWitnessCommand>
   readonly onSplit: SplitBrainAction
@@ -31,10 +31,7 @@ interface YieldContext {
  */
 export const splitBrainYieldDelayMs = 20_000
 
-/**
- * Returns the addresses that this node must stop announcing, because the witness (the external store that detects split brains)
- * has a newer claim from another node.
- */
+/** Returns the addresses that this node must stop announcing, because the witness has a newer claim from another node. */
 export function selectSplitBrainAddressesToYield(
   alreadyWithdrawn: ReadonlySet<string>,
   conflicts: readonly SplitBrainWitnessConflict[],

@@ -85,7 +85,7 @@ export const frameCaptureActor: Actor<FrameCaptureConfig, FramesState, FramesMes
     }
     const known = captures.get(message.id)
     if (known === undefined && captures.size >= maxCaptures) {
-      const problem = `the limit of ${maxCaptures} concurrent captures on this node is reached`
+      const problem = `this node already runs the maximum of ${maxCaptures} packet captures`
       context.send(message.replyTo, { kind: "captured", frames: [], dropped: 0, interfaces: 0, problem })
       return state
     }

@@ -37,8 +37,8 @@ interface StoredReport {
   readonly report: ReceivedSilentNodeReport
   readonly atMs: number
   /**
-   * The unresponsive nodes that this speaker reported too late to be trusted, each with the arrival time of the report. A node
-   * is removed from this map when a later report confirms that it is unresponsive.
+   * The nodes that this speaker reported too late to be trusted, each with the arrival time of that report. A node is removed
+   * when a later report confirms that it is unresponsive.
    */
   readonly late: ReadonlyMap<string, number>
 }
@@ -69,8 +69,8 @@ interface DeadNodesState {
    */
   readonly leases: Map<string, { readonly readMs: number; readonly first?: string; readonly isRenewed: boolean }>
   /**
-   * The last time that a speaker stopped reporting a node as unresponsive. A network partition may have ended then, so older
-   * probe results are ignored.
+   * When a speaker last stopped reporting a node as unresponsive. Older probe results may stem from a network partition, so they
+   * are ignored.
    */
   lastRecoveryMs: number
   /** The time and result of this controller's last TCP probe of each unresponsive node. */
@@ -80,27 +80,16 @@ interface DeadNodesState {
   returns: number
 }
 
-/**
- * A speaker should report an unresponsive node within this time. If its first report comes later, the report may be stale, and
- * a second report must confirm it.
- */
+/** If a node has been unresponsive for longer than this when a speaker first reports it, a second report must confirm it. */
 const maxPromptSilenceMs = 1_000
-/**
- * The minimum time between a late report of an unresponsive node and the report that confirms it. The speaker probes the node
- * again within this time.
- */
+/** How long after a late report of an unresponsive node another report can confirm it. The speaker probes again meanwhile. */
 const confirmAfterMs = 400
-/**
- * The time after which a speaker's report of unresponsive nodes expires. Speakers renew their reports about every second or
- * faster.
- */
+/** How long a speaker's report of unresponsive nodes stays valid. Speakers renew it about every second or faster. */
 const reportTtlMs = 3_000
 const evaluateEveryMs = 500
 const readLeaseEveryMs = 2_000
 const probeEveryMs = 1_000
-/**
- * The timeout of the controller's own probe of a node. Two attempts are made within it, because a packet may be lost.
- */
+/** The timeout of the controller's own probe of a node. It covers two attempts, because a packet may be lost. */
 const probeTimeoutMs = 100
 /** The ports of kubelet and speaker. A refused connection also proves that the node is alive. */
 const probePorts = [10_250, 17_472]
@@ -201,8 +190,7 @@ function storeReports(state: DeadNodesState, reports: readonly ReceivedSilentNod
     for (const [node, forMs] of report.silentForMs) {
       const isNewAndLate = !before?.report.silentForMs.has(node) && forMs > maxPromptSilenceMs
       const sinceMs = before?.late.get(node)
-      // The speaker's previous report has expired, so this report may be stale too. Wait again for a later report to confirm
-      // it.
+      // If the speaker's previous report has expired, this one may be stale too, so restart the wait for a confirmation.
       const hasGap = before !== undefined && nowMs - before.atMs >= reportTtlMs
       if (isNewAndLate || (sinceMs !== undefined && hasGap)) late.set(node, nowMs)
       else if (sinceMs !== undefined && nowMs - sinceMs < confirmAfterMs) late.set(node, sinceMs)
@@ -256,7 +244,7 @@ function logSuspicion(
   const rule = verdict.reasons.at(-1)?.rule
   if (rule === undefined || rule === "probe-pending" || rule === loggedRules.get(node)) return
   loggedRules.set(node, rule)
-  context.log.info("an unresponsive node is not declared dead", {
+  context.log.info("a node is reported as unresponsive but is not declared dead", {
     event: "nodeSuspected",
     node,
     reason: describeVerdict(verdict),
@@ -347,12 +335,13 @@ const describeVerdict = ({ reasons }: DeadNodeVerdict): string => reasons.map(de
  */
 function recordEvents({ dead, nodesWithEvent, config }: DeadNodesState): void {
   const consequence = config.shouldFence
-    ? "its Pods no longer receive requests"
-    : "its Pods receive requests until Kubernetes marks the node NotReady (--dead-node-endpoints=report)"
+    ? "Its Pods no longer receive requests."
+    : "With --dead-node-endpoints=report, its Pods receive requests until Kubernetes marks the node NotReady."
   for (const [node, verdict] of dead) {
     if (nodesWithEvent.has(node)) continue
     nodesWithEvent.add(node)
-    const message = `${describeVerdict(verdict)}: ${consequence}`
+    const cause = verdict.reasons.length > 0 ? ` because ${describeVerdict(verdict)}` : ""
+    const message = `Node ${node} is declared dead${cause}. ${consequence}`
     config.api.recordNodeEvent({ node, type: "Warning", reason: "NodeDead", message, component })
   }
 }
@@ -371,7 +360,7 @@ function markAlive(state: DeadNodesState, node: string, verdict: DeadNodeVerdict
   context.log.warn("a node that was declared dead has recovered", { event: "nodeAlive", node, reason })
   if (fenced.delete(node)) config.api.setDesiredPodReadiness(node, "restored")
   if (!hasEvent) return
-  const message = `${reason}; its Pods receive requests again`
+  const message = `Node ${node} no longer counts as dead because ${reason}. Its Pods receive requests again.`
   config.api.recordNodeEvent({ node, type: "Normal", reason: "NodeAlive", message, component })
 }
 

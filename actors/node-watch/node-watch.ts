@@ -168,8 +168,8 @@ function schedule(state: NodeWatchState, probeRound: NodeProbeRound, context: Co
 }
 
 /**
- * Moves the next round of node probes forward if `next` starts sooner than the planned round. If a round is already running,
- * `next` replaces it only if `next` probes all TCP ports (`isThorough`) and the running round does not.
+ * Schedules `next` if it starts sooner than the planned round of probes. A running round is replaced only if `next` probes all
+ * TCP ports and the running round does not.
  */
 function scheduleEarlier(state: NodeWatchState, next: NodeProbeRound, context: Context<Message>): void {
   const { probeRound, planned } = state

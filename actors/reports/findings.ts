@@ -28,7 +28,7 @@ export function writeServiceReportIfDue(
   const findings = allProblems.slice(0, maxServiceProblemsPerReport)
   const omittedCount = allProblems.length - findings.length
   if (omittedCount > 0 && lastReport.omittedCount === 0)
-    log.warn("the ServiceReport is full; some affected Services are omitted", {
+    log.warn("this node's ServiceReport is full, so it omits some Service problems", {
       event: "serviceReport",
       reported: findings.length,
       omittedCount,

@@ -19,7 +19,7 @@ export function toLayer2KubernetesEvent(
   switch (event.kind) {
     case "taken-over": {
       const { ip, from, cause } = event
-      const message = `node "${node}" answers for ${ip} on ${name} in place of "${from}": ${describeNodeFailureCause(cause)}`
+      const message = `node "${node}" took over ${ip} on ${name} from node "${from}" because ${describeNodeFailureCause(cause)}`
       return { ip, type: "Normal", reason: "takenOver", message }
     }
     case "split-brain": {
@@ -29,22 +29,26 @@ export function toLayer2KubernetesEvent(
     }
     case "conflict": {
       const { ip, mac } = event
-      const message = `${ip} is claimed on ${name} by ${mac}, which is not a speaker; node "${node}" announces it with MAC ${own}`
+      const message = `A host that is not a speaker claims ${ip} on ${name} with MAC ${mac}. Node "${node}" announces it with MAC ${own}.`
       return { ip, type: "Warning", reason: "addressConflict", message }
     }
     case "handed-over": {
-      // Record an Event only for a drain. After a node failure, the new leader records the Event. A rolling update needs no
-      // Event.
+      // Record an Event only for a drain. After a failure the new leader records one, and a rolling update needs none.
       if (handOverReason === undefined) return undefined
       const { ip, to, mac } = event
-      const drained = `node "${node}" has handed over ${ip} on ${name} (${handOverReason})`
+      const drained = `Node "${node}" gave up ${ip} on ${name} because ${handOverReason}.`
       if (mac !== undefined)
-        return { ip, type: "Normal", reason: "handedOver", message: `${drained} to ${to ? `"${to}"` : mac}` }
+        return {
+          ip,
+          type: "Normal",
+          reason: "handedOver",
+          message: `${drained} ${to ? `Node "${to}"` : mac} took over.`,
+        }
       return {
         ip,
         type: "Warning",
         reason: "handedOver",
-        message: `${drained}, but no other node announced the address in time`,
+        message: `${drained} No other node announced the address in time.`,
       }
     }
     case "yielded":

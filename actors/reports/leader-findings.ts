@@ -21,10 +21,7 @@ interface CounterSample {
 
 /** The minimum time for which the ARP and NDP counters of an unreachable Service are observed before a cause is reported. */
 const minObservationMs = 20_000
-/**
- * How much longer the ARP and NDP counters are observed for each unreachable Service. The time grows with the number of
- * Services, because the node that checks reachability probes one address at a time.
- */
+/** The extra observation time per unreachable Service. It is needed because addresses are probed one at a time. */
 const perServiceMs = 2_000
 
 /** Returns true if this node announces the Service and other nodes report that they get no reply. */

@@ -20,7 +20,7 @@ export interface AnnounceableServicesUpdate {
   readonly update: DesiredStateUpdate<AnnounceableServicesMetadata, ServiceKey, AnnounceableService>
 }
 
-/** The part of the announcer's Service list update that is not specific to one Service. */
+/** The header of an `AnnounceableServicesUpdate`, which applies to all Services. */
 export interface AnnounceableServicesMetadata {
   /**
    * True once the announcer has sent its address table to the layer 2 thread. Until then, no ServiceL2Status is changed,
@@ -35,10 +35,7 @@ export interface AnnounceableService extends Pick<ServiceFacts, "uid" | "conditi
   /** The layer 2 announcement of the Service. Absent if this node does not announce it by layer 2. */
   readonly layer2?: {
     readonly interfaces: "all" | readonly string[]
-    /**
-     * True if none of the interfaces that the L2Advertisements name exists on this node. The node then answers no ARP or NDP
-     * request.
-     */
+    /** True if this node has none of the interfaces that the L2Advertisements name. It then answers no ARP or NDP request. */
     readonly interfacesMissing: boolean
   }
   readonly bgp?: {
@@ -53,10 +50,7 @@ export interface Layer2NetworkState {
   readonly kind: "network-state"
   /** The members that are not dead in gossip. */
   readonly liveMembers: ReadonlySet<string>
-  /**
-   * The addresses that this node does not announce although it is their elected leader, because another device answers for
-   * them.
-   */
+  /** The addresses that this node does not announce although it is their leader, because another device answers for them. */
   readonly yielded: readonly string[]
   /** Maps each address that does not answer ARP or NDP probes to the node that should announce it. */
   readonly silentLeaders: ReadonlyMap<string, string>
@@ -72,9 +66,6 @@ export interface Layer2NetworkState {
   readonly macs: readonly string[]
   /** The addresses that another node also claims, according to the split-brain witness. */
   readonly conflicts: readonly SplitBrainWitnessConflict[]
-  /**
-   * The reason why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a
-   * shutdown.
-   */
+  /** Why this node moves its addresses to other nodes, such as a drain. Absent in normal operation and during a shutdown. */
   readonly handOverReason?: string
 }

@@ -17,10 +17,7 @@ export class AnnouncementStatusTracker {
   readonly #byAddress = new ObjectNamesByKeyIndex<string>()
   readonly #byPrefix = new ObjectNamesByKeyIndex<string>()
   readonly #dirty = new Set<ServiceKey>()
-  /**
-   * The last status that `takeChanges` returned for each Service, by protocol (layer 2 or BGP). A protocol has no entry until
-   * the first result for it, which lists all Services.
-   */
+  /** The last status that `takeChanges` returned, by protocol and Service. A protocol is absent until its first result. */
   readonly #written: { [K in Kind]?: Map<ServiceKey, readonly string[]> } = {}
 
   /** The Services that this node may announce. Undefined until the announcer has evaluated every Service. */
@@ -85,8 +82,7 @@ export class AnnouncementStatusTracker {
   takeChanges(): readonly Omit<DesiredServiceStatuses, "nodeName">[] {
     const { header, entries } = this.#services
     if (header === undefined) return []
-    // Until the layer 2 address table exists, ServiceL2Status cannot be computed. Keep the Services marked as changed until
-    // then.
+    // ServiceL2Status depends on the layer 2 address table, so keep the Services marked as changed until it exists.
     const dirty = header.hasLayer2Table ? takeAllFromSet(this.#dirty) : [...this.#dirty]
     const isKnown = { layer2: header.hasLayer2Table, bgp: this.peers !== undefined }
     return (["layer2", "bgp"] as const).flatMap((kind) => {

@@ -33,10 +33,7 @@ export function updateBgpSessionOutages(
   }
 }
 
-/**
- * The minimum duration of a BGP outage before it is reported. A speaker or router that restarts has its sessions back
- * within this time.
- */
+/** How long a BGP outage must last to be reported. A restarting speaker or router has its sessions back within this time. */
 const minOutageMs = 60_000
 
 /**
@@ -46,10 +43,7 @@ const minOutageMs = 60_000
 const reportDelayMs = ({ session: { gracefulRestart } }: DesiredPeersWithoutRoutes[number]): number =>
   minOutageMs + (gracefulRestart?.seconds ?? 0) * 1000
 
-/**
- * Returns a problem report for each BGP-only Service whose sessions on this node have all been down longer than the reporting
- * delay.
- */
+/** Returns a problem report for each BGP-only Service whose sessions on this node have all been down for `reportDelayMs`. */
 export function findServicesWithoutBgpSession(
   services: ReadonlyMap<ServiceKey, AnnounceableService>,
   listPeers: (service: AnnounceableService) => DesiredPeersWithoutRoutes,
@@ -62,8 +56,7 @@ export function findServicesWithoutBgpSession(
     if (bgp?.bgpOnlyNodeCount === undefined) return []
     const carrying = listPeers(known)
     const present = conditions?.[reachableCondition.type]
-    // If the Service already has a condition with the reason NoSession, the outage is known to be long enough. Report it at
-    // once.
+    // An existing NoSession condition shows that the outage has already lasted long enough to be reported.
     const hasCondition = present?.status === reachableCondition.status && present.reason === "NoSession"
     const isLost = (peer: DesiredPeersWithoutRoutes[number]) => {
       const sinceMs = missingSinceMs.get(peer.name)

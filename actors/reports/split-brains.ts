@@ -86,8 +86,8 @@ export function listSplitBrainServiceProblems(
 }
 
 /**
- * Rebuilds a split-brain report from the Service's existing condition, so that the condition survives a speaker restart.
- * Returns undefined unless this node is still holding back one of the Service's addresses in favor of another node.
+ * Rebuilds a split-brain report from the Service's condition, so that the condition survives a speaker restart. Returns undefined
+ * unless this node still leaves one of the Service's addresses to another node.
  */
 function buildFindingFromCondition(
   { conditions, ips }: AnnounceableService,

@@ -24,7 +24,7 @@ export const describeGossipSplitBrain = (
   self: string,
   { ip, node, mac, interface: name, ownMac }: ObservedClaim,
 ): string =>
-  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, but is considered dead by node "${self}" (${ownMac})`
+  `split brain: node "${node}" announces ${ip} on ${name} with MAC ${mac}, although node "${self}" (${ownMac}) considers it dead`
 
 /** Builds the Event and condition message for a split brain that the witness (an external store) detected. */
 export const describeWitnessSplitBrain = (
@@ -33,5 +33,5 @@ export const describeWitnessSplitBrain = (
   { ip, node, macs, epoch, ownEpoch }: SplitBrainWitnessConflict,
 ): string => {
   const [own, other] = [`node "${self}" (${ownMacs.join(", ")})`, `node "${node}" (${macs.join(", ")})`]
-  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (epochs ${ownEpoch} and ${epoch})`
+  return `split brain: the witness reports that ${own} and ${other} both announce ${ip} (their claims have the generation numbers ${ownEpoch} and ${epoch})`
 }

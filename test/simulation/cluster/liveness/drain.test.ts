@@ -67,7 +67,7 @@ test("the only speaker stops without waiting", async (t) => {
   const fromMs = it.sim.nowMs()
   await it.shutDown("alpha")
   t.true(it.sim.nowMs() - fromMs < 200, String(it.sim.nowMs() - fromMs))
-  t.true(it.lines.some(({ fields }) => fields["message"] === "no other node can announce these services"))
+  t.true(it.lines.some(({ fields }) => fields["message"] === "no other node can take over some of the Services"))
 })
 
 test("a drain by command loses no request and survives actor crashes", async (t) => {
@@ -80,7 +80,7 @@ test("a drain by command loses no request and survives actor crashes", async (t)
     t.like(layer2Of(status), { service: "default/web-0", protocol: "layer2", state: "moved", to: "bravo" })
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "handedOver").map(({ message }) => message),
-      [`node "charlie" has handed over ${web} on eth0 (it was drained with \`troupe drain\`) to "bravo"`],
+      [`Node "charlie" gave up ${web} on eth0 because it was drained with \`troupe drain\`. Node "bravo" took over.`],
     )
     for (const path of ["/speaker/announcer", "/speaker/layer2", "/speaker/cluster", "/speaker/api"]) {
       t.true(await it.killActor("charlie", path))

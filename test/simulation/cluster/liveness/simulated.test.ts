@@ -34,7 +34,7 @@ test("the next candidate answers when the leader's speaker is killed and its por
     t.is(it.logged("takeOver").length, 1)
     t.deepEqual(
       it.api.events.filter(({ reason }) => reason === "takenOver").map(({ message }) => message),
-      [`node "bravo" answers for ${web} on eth0 in place of "charlie": its speaker has died`],
+      [`node "bravo" took over ${web} on eth0 from node "charlie" because its speaker has died`],
     )
   })
 })
@@ -125,7 +125,7 @@ test("in a gossip partition on an intact segment, one node answers, and both nod
     t.is(event?.type, "Warning")
     t.regex(
       event?.message ?? "",
-      /"charlie" announces 192\.0\.2\.10.*02:.* considered dead by node "bravo" \(02:[0-9a-f:]+\)/,
+      /"charlie" announces 192\.0\.2\.10.*02:.* although node "bravo" \(02:[0-9a-f:]+\) considers it dead/,
     )
     t.true(it.logged("splitBrain").length > 0)
 
@@ -141,7 +141,7 @@ test("gossip alone decides while a member sends no heartbeats", async (t) => {
   await it.answeredBy("charlie", 1000)
   t.deepEqual((await it.status("bravo"))?.liveness, {
     state: "off",
-    reason: "alpha does not send heartbeats",
+    reason: "node alpha does not send heartbeats",
     ...((await it.status("bravo"))?.liveness?.report === undefined
       ? {}
       : { report: (await it.status("bravo"))?.liveness?.report }),
@@ -174,7 +174,7 @@ test("an address conflict is defended once in ten seconds, and reported", async 
   t.is(event?.type, "Warning")
   t.regex(
     event?.message ?? "",
-    /192\.0\.2\.10 is claimed on eth0 by 02:00:00:00:00:01.*"charlie" announces it with MAC 02:/,
+    /claims 192\.0\.2\.10 on eth0 with MAC 02:00:00:00:00:01.*"charlie" announces it with MAC 02:/,
   )
 })
 

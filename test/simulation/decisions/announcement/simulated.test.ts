@@ -182,7 +182,11 @@ test("policies are off while the ring has a foreign speaker, and on again withou
   speaker.sim.network.killProcess("charlie")
   await speaker.answeredBy("bravo", 15_000)
   await speaker.sim.runFor(claimedMs)
-  t.true((await reasons(speaker, "bravo")).includes("election policy sticky is off: alpha is not a Troupe speaker"))
+  t.true(
+    (await reasons(speaker, "bravo")).includes(
+      "election policy sticky is off: node alpha does not run a Troupe speaker",
+    ),
+  )
   speaker.start("charlie")
   await speaker.answeredBy("charlie", 15_000)
   speaker.sim.network.killProcess("alpha")

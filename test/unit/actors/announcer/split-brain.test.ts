@@ -6,7 +6,7 @@ const [macA, macB] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"]
 test("Event and condition name both nodes, both MACs and the address", (t) => {
   t.is(
     describeGossipSplitBrain("alpha", { ip: "192.0.2.10", node: "bravo", mac: macB, interface: "eth0", ownMac: macA }),
-    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, but is considered dead by node "alpha" (${macA})`,
+    `split brain: node "bravo" announces 192.0.2.10 on eth0 with MAC ${macB}, although node "alpha" (${macA}) considers it dead`,
   )
   t.is(
     describeWitnessSplitBrain("alpha", [macA], {
@@ -16,6 +16,6 @@ test("Event and condition name both nodes, both MACs and the address", (t) => {
       epoch: 2,
       ownEpoch: 1,
     }),
-    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (epochs 1 and 2)`,
+    `split brain: the witness reports that node "alpha" (${macA}) and node "bravo" (${macB}) both announce 192.0.2.10 (their claims have the generation numbers 1 and 2)`,
   )
 })
