@@ -19,10 +19,7 @@ export function toEnclosingPrefix(ip: Ip, length: number): Prefix {
   return { address, length, family, text: `${address}/${length}` }
 }
 
-/**
- * Parses CIDR notation and clears the host bits. Returns undefined if it is invalid, including spaces and leading
- * zeros.
- */
+/** Parses CIDR notation and clears the host bits. Returns undefined if it is invalid, including spaces and leading zeros. */
 export function parsePrefix(text: string): Prefix | undefined {
   const slash = text.indexOf("/")
   if (slash < 0) return undefined

@@ -34,7 +34,7 @@ interface Entry {
   readonly desired: DesiredBfdSession
   readonly slot: number
   readonly discriminator: number
-  /** True while the session's actor is running, as far as its start and exit notifications show. */
+  /** True from the notification that the session's actor has started until the notification that it has exited. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
@@ -282,7 +282,7 @@ function onExited(state: BfdActorState, key: string, exit: ActorExit, context: S
   if (entry.isClosing) return onClosed(state, key, context)
   const { counters, state: was, lastDown } = entry.report
   const nowMs = context.environment.clock.wallMs()
-  const error = `session was restarted after a crash: ${exit.error ?? exit.reason}`
+  const error = `the session was restarted after an internal error: ${exit.error ?? exit.reason}`
   const previousCounters =
     was === "up" ? sumBfdCounters(counters, { ...zeroBfdCounters, sessionDownEvents: 1 }) : counters
   const down = was === "up" ? { lastDown: { atMs: nowMs, diagnostic: error } } : omitUndefined({ lastDown })

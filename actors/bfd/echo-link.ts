@@ -20,26 +20,26 @@ export class BfdEchoSender {
   readonly #socket: PacketSocket
   #neighborMac: Uint8Array | undefined
 
-  private constructor(place: BfdEchoSenderConfig, ownMac: Uint8Array, socket: PacketSocket) {
-    this.place = place
+  private constructor(config: BfdEchoSenderConfig, ownMac: Uint8Array, socket: PacketSocket) {
+    this.place = config
     this.#ownMac = ownMac
     this.#socket = socket
   }
 
   static open(
     environment: ActorEnvironment,
-    place: BfdEchoSenderConfig,
+    config: BfdEchoSenderConfig,
     returned: (sequence: number) => void,
   ): Result<BfdEchoSender, string> {
-    if (getIpFamily(place.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
+    if (getIpFamily(config.own) !== "ipv4") return err("BFD echo mode is supported only for IPv4")
     const links = environment.packets.interfaces()
     if (!links.ok) return err(links.error.message)
-    const link = links.value.find(({ index }) => index === place.interfaceIndex)
+    const link = links.value.find(({ index }) => index === config.interfaceIndex)
     if (link?.mac.length !== 6)
-      return err(`interface ${link?.name ?? place.interfaceIndex} is not an Ethernet interface`)
+      return err(`interface ${link?.name ?? config.interfaceIndex} is not an Ethernet interface`)
     let created: BfdEchoSender | undefined
     const socket = environment.packets.open(
-      { interfaceIndex: place.interfaceIndex, frames: "bfd" },
+      { interfaceIndex: config.interfaceIndex, frames: "bfd" },
       {
         frame: (bytes) => created?.onFrame(bytes, returned),
         error: ({ code }) => {
@@ -48,7 +48,7 @@ export class BfdEchoSender {
       },
     )
     if (!socket.ok) return err(socket.error.message)
-    created = new BfdEchoSender(place, link.mac, socket.value)
+    created = new BfdEchoSender(config, link.mac, socket.value)
     return ok(created)
   }
 

@@ -118,9 +118,8 @@ export interface BfdCounters {
   /** The number of transitions out of Up, for any reason. */
   readonly sessionDownEvents: number
   /**
-   * The number of times that the session went down because the path failed: a detection timeout, lost Echo packets, or Down from
-   * the peer. AdminDown and actor restarts do not count. By comparing this counter, subscribers notice even a failure that began
-   * and ended between two reports.
+   * How often the session went down because of a detection timeout, lost Echo packets, or Down from the peer. AdminDown and actor
+   * restarts do not count. This lets subscribers notice a failure that began and ended between two reports.
    */
   readonly pathLosses: number
   /** The number of times that a change of the session's state, settings or error was reported to the parent actor. */

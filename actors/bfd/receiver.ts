@@ -73,24 +73,24 @@ export class BfdReceiver {
 
   /** Opens missing sockets and closes those that are no longer needed. A later call retries those that failed to open. */
   listen(needed: readonly BfdReceiveSocketSpec[]): void {
-    const byKey = new Map(needed.map((which) => [toSocketKey(which), which]))
+    const byKey = new Map(needed.map((spec) => [toSocketKey(spec), spec]))
     // If other VRFs have sockets too, all sockets must allow port sharing, because they bind the same UDP port.
     const shared = needed.some(({ vrf }) => vrf !== undefined)
     for (const [key, { socket, device }] of this.#sockets) {
       // A VRF device that was deleted and created again has a new interface index, so its socket must be reopened.
-      const which = byKey.get(key)
-      if (which !== undefined && shared === this.#shared && device === this.#getDeviceIndex(which)) continue
+      const spec = byKey.get(key)
+      if (spec !== undefined && shared === this.#shared && device === this.#getDeviceIndex(spec)) continue
       socket.close()
       this.#sockets.delete(key)
     }
     this.#shared = shared
     for (const key of this.#openErrors.keys()) if (!byKey.has(key)) this.#openErrors.delete(key)
-    for (const [key, which] of byKey) if (!this.#sockets.has(key)) this.#open(key, which)
+    for (const [key, spec] of byKey) if (!this.#sockets.has(key)) this.#open(key, spec)
   }
 
   /** Returns the error from opening this socket, or undefined if it is open. */
-  error(which: BfdReceiveSocketSpec): string | undefined {
-    return this.#openErrors.get(toSocketKey(which))
+  error(spec: BfdReceiveSocketSpec): string | undefined {
+    return this.#openErrors.get(toSocketKey(spec))
   }
 
   close(): void {
@@ -101,8 +101,8 @@ export class BfdReceiver {
     return vrf === undefined ? undefined : [...this.interfaces].find(([, name]) => name === vrf)?.[0]
   }
 
-  #open(key: string, which: BfdReceiveSocketSpec): void {
-    const { family, multihop, vrf, isEcho } = which
+  #open(key: string, spec: BfdReceiveSocketSpec): void {
+    const { family, multihop, vrf, isEcho } = spec
     const at: DatagramBindOptions = omitUndefined({
       address: family === "ipv4" ? "0.0.0.0" : "::",
       port: isEcho ? bfdPorts.echo : multihop ? bfdPorts.multihop : bfdPorts.singleHop,
@@ -113,11 +113,11 @@ export class BfdReceiver {
       shared: this.#shared ? true : undefined,
     })
     const opened = this.#environment.datagrams.open(at, {
-      datagram: (bytes, from, arrival) => this.#receive(bytes, from, arrival, which),
+      datagram: (bytes, from, arrival) => this.#receive(bytes, from, arrival, spec),
       error: ({ message }) => this.#log.warn("couldn't receive BFD packets", { op: "receive", error: message }),
     })
     if (opened.ok) {
-      this.#sockets.set(key, { socket: opened.value, device: this.#getDeviceIndex(which) })
+      this.#sockets.set(key, { socket: opened.value, device: this.#getDeviceIndex(spec) })
       this.#openErrors.delete(key)
       return
     }
@@ -128,16 +128,16 @@ export class BfdReceiver {
     this.#openErrors.set(key, message)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, which: BfdReceiveSocketSpec): void {
-    const { multihop, vrf } = which
+  #receive(bytes: Uint8Array, from: Endpoint, arrival: DatagramMetadata, spec: BfdReceiveSocketSpec): void {
+    const { multihop, vrf } = spec
     const { to, ttl, interfaceIndex } = arrival
     const envelope = { from: from.address, to, ttl, multihop, vrf, interface: this.interfaces.get(interfaceIndex) }
-    if (which.isEcho) {
-      // Send the peer's Echo packet back. This is needed for FRR, which addresses its IPv6 Echo packets to its neighbor. Standard
-      // Echo packets are addressed to their own sender (RFC 5881 §4), and the kernel forwards those.
+    if (spec.isEcho) {
+      // FRR addresses its IPv6 Echo packets to this node, so they must be sent back here. Standard Echo packets are addressed to
+      // their own sender (RFC 5881 §4), and the kernel forwards those.
       const reason = findBfdEchoDropReason(this.#directory, envelope)
       if (reason !== undefined) return this.#drop(reason)
-      return void this.#sockets.get(toSocketKey(which))?.socket.send(bytes, from, interfaceIndex)
+      return void this.#sockets.get(toSocketKey(spec))?.socket.send(bytes, from, interfaceIndex)
     }
     const packet = decode(bytes)
     if (!packet.ok) return this.#drop(packet.error.kind)

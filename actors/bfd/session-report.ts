@@ -82,16 +82,16 @@ export function describeBfdState({ state, diagnostic: code, remote, settings }: 
   if (state === "admin-down" || state === "up") return describeBfdDiagnostic(code)
   if (remote?.state === "admin-down") return "the peer is administratively down"
   if (code === bfdDiagnostics.neighborSignaledDown && remote !== undefined) {
-    return `${describeBfdDiagnostic(code)}, its diagnostic: ${describeBfdDiagnostic(remote.diagnostic)}`
+    return `${describeBfdDiagnostic(code)} (the peer reports "${describeBfdDiagnostic(remote.diagnostic)}")`
   }
   if (code !== bfdDiagnostics.none) return describeBfdDiagnostic(code)
-  if (remote !== undefined) return "the peer has not acknowledged our packets yet"
+  if (remote !== undefined) return "the peer sends BFD packets but has not acknowledged this node's yet"
   return settings.passive
     ? "the session is passive and waits for the peer's first packet"
-    : "no packet from the peer yet"
+    : "no BFD packet has arrived from the peer yet"
 }
 
-/** Returns true if a BFD session did not change between `a` and `b` in a way that must be reported immediately. */
+/** Returns true if two states of a BFD session are equal in all fields whose changes must be reported immediately. */
 export function hasSameBfdStatus(a: BfdSession | undefined, b: BfdSession | undefined): boolean {
   if (a === b) return true
   if (a === undefined || b === undefined) return false

@@ -301,10 +301,7 @@ function send(state: BfdSessionActorState, packet: BfdPacket, context: Self): Bf
   return state.session?.state === "up" ? failed : rebind(failed, plan, context)
 }
 
-/**
- * Reopens the socket after a send error. A socket stays bound to a deleted interface, even if a new one has the same
- * name.
- */
+/** Reopens the socket after a send error. A socket stays bound to a deleted interface, even if a new one has the same name. */
 function rebind(state: BfdSessionActorState, plan: ValidatedBfdSessionSettings, context: Self): BfdSessionActorState {
   const { desired, sender: before } = state
   if (desired?.interface === undefined && desired?.vrf === undefined) return state

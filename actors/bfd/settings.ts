@@ -11,10 +11,7 @@ export const maxBfdSessions = 512
 const firstSourcePort = 49_152
 const sourcePorts = 65_536 - firstSourcePort
 
-/**
- * Lists the UDP source ports that one BFD session may use. `slot` is the session's unique index, which gives each session its own
- * ports. `random` is a random 32-bit number that selects the first port of the list.
- */
+/** Lists the UDP source ports reserved for the BFD session with the index `slot`. `random` selects which port comes first. */
 export function listBfdSourcePorts(slot: number, random: number): readonly number[] {
   const rounds = sourcePorts / maxBfdSessions
   return Array.from(
@@ -52,7 +49,7 @@ export function validateAndConvertBfdSettings(desired: DesiredBfdSession): Resul
     const [low, high] = bounds[field]
     const value = getProfileValue(profile, field)
     if (!Number.isInteger(value) || value < low || value > high) {
-      return err(`${field} ${value} of the BFD profile must be between ${low} and ${high}`)
+      return err(`the BFD profile's ${field} must be between ${low} and ${high}, but is ${value}`)
     }
   }
   const peer = parseIp(desired.peer)
@@ -60,7 +57,7 @@ export function validateAndConvertBfdSettings(desired: DesiredBfdSession): Resul
   const local = desired.local === undefined ? undefined : parseIp(desired.local)
   if (desired.local !== undefined && (local === undefined || getIpFamily(local) !== getIpFamily(peer))) {
     return err(
-      `local address ${JSON.stringify(desired.local)} of the BFD session is not an address in the family of peer ${peer}`,
+      `local address ${JSON.stringify(desired.local)} must be an IP address of the same family as BFD peer ${peer}`,
     )
   }
   if (isIpv6LinkLocal(peer) && desired.interface === undefined)
@@ -86,6 +83,6 @@ export function validateAndConvertBfdSettings(desired: DesiredBfdSession): Resul
 
 function checkEchoSupport({ echoMode }: BfdProfile, multihop: boolean, peer: Ip): string | undefined {
   if (echoMode !== true) return undefined
-  if (multihop) return "echo mode is not supported on multihop sessions (RFC 5883)"
+  if (multihop) return "BFD echo mode is not supported on multihop sessions (RFC 5883)"
   return getIpFamily(peer) === "ipv6" ? "BFD echo mode is supported only for IPv4" : undefined
 }

@@ -29,9 +29,9 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
     const neighbor = buildNeighbor(peer)
     const reason =
       authentication !== undefined
-        ? `${apiGroup}/tcp-ao-secret: FRR does not support TCP-AO`
+        ? `${apiGroup}/tcp-ao-secret cannot be used because FRR does not support TCP-AO`
         : passive === true
-          ? `${apiGroup}/passive: the FRR backends do not accept inbound connections`
+          ? `${apiGroup}/passive cannot be used because the FRR backends do not accept inbound connections`
           : validateFrrNeighbor(neighbor, peer.session)
     if (reason !== undefined) {
       skippedPeers.set(peer.name, reason)
@@ -47,9 +47,8 @@ export function buildFrrConfiguration(peers: readonly DesiredBgpPeer[]): FrrConf
 }
 
 /**
- * Returns the `router bgp` blocks that `next` no longer has, with their neighbors removed. They stay configured for a while,
- * because FRR sends a NOTIFICATION when a neighbor is removed, but not when the whole block is. Without a NOTIFICATION, a peer
- * with graceful restart would keep the routes.
+ * Returns empty copies of the `router bgp` blocks that are missing from `next`. Removing a whole block makes FRR close its
+ * sessions without a NOTIFICATION, so peers with graceful restart would keep the routes. The block is therefore emptied first.
  */
 export const findRemovedFrrRouters = (before: FrrConfiguration, next: FrrConfiguration): readonly FrrRouter[] =>
   before.routers
@@ -87,8 +86,8 @@ function buildNeighbor({ session, frr, routes }: DesiredBgpPeer): FrrNeighborCon
 }
 
 /**
- * Puts each prefix into exactly one route group. A prefix in several groups gets all their communities, and the other
- * attributes of the first group. Given two LOCAL_PREF values, FRR would use the last one and frr-k8s would reject them.
+ * Puts each prefix into exactly one route group, because frr-k8s rejects two LOCAL_PREF values for one prefix.
+ * A prefix in several groups gets the communities of all of them, and the other attributes of the first.
  */
 function mergeGroups(groups: readonly RouteGroup[]): readonly RouteGroup[] {
   const byPrefix = new Map<string, RouteGroup>()

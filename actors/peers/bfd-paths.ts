@@ -11,8 +11,8 @@ export type BfdSessionsByPeer = ReadonlyMap<string, DesiredBfdSession>
 export type UnnumberedPeerAddresses = ReadonlyMap<string, string>
 
 /**
- * Returns the BFD session of each peer with a profile. An unnumbered peer has none until its address is discovered. As
- * in FRR, an iBGP peer may be several hops away, and an eBGP peer only with `ebgpMultiHop`.
+ * Returns the BFD session of each peer that has a BFD profile. An unnumbered peer has none until its address is discovered.
+ * As in FRR, multihop BFD is allowed for iBGP peers, and for eBGP peers with `ebgpMultiHop`.
  */
 export function selectBfdSessions(
   peers: readonly ValidatedBgpPeer[],

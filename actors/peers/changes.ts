@@ -12,8 +12,8 @@ export type BgpPeerChange =
     }
 
 /**
- * Returns the added and removed sessions. As in MetalLB, changed settings count as a removal and an addition.
- * `configured` has the names of all BGPPeers, for any node.
+ * Returns the added and removed BGP sessions. As in MetalLB, a session with changed settings is both removed and added.
+ * `configured` holds the names of all BGPPeers in the cluster.
  */
 export function diffDesiredBgpPeers(
   before: DesiredPeersWithoutRoutes,

@@ -15,7 +15,7 @@ import type { BgpReport, DesiredPeersWithoutRoutes, RoutesForPrefix, BgpSessionR
  *                                 └── peers ──► reports
  */
 
-/** The messages that the peers actor (`/speaker/peers`) accepts. That actor decides which BGP and BFD sessions run. */
+/** The messages accepted by `/speaker/peers`, the actor that decides which BGP and BFD sessions run. */
 export type BgpPeerManagerCommand =
   | AdvertisedRoutesUpdate
   | DesiredStateResyncRequest

@@ -43,10 +43,7 @@ export interface BgpPeerManagerConfig {
   readonly reports: ActorRef<SpeakerStatusReporterCommand>
   /** The actor that records the speaker's decisions for the `troupe history` command. Absent if recording is disabled. */
   readonly history?: ActorRef<HistoryCommand>
-  /**
-   * The actor that starts and stops the BGP and BFD threads. It also keeps a copy of the desired peers and routes, so that they
-   * survive a restart of this actor.
-   */
+  /** The actor that starts and stops the BGP and BFD threads. It also backs up the desired peers and routes. */
   readonly stateHolder: ActorRef<BgpThreadsNeededMessage | DesiredPeersUpdate>
   readonly secrets?: BgpPasswordSecretHandling
 }
@@ -230,10 +227,7 @@ function onThreadStarted(state: PeersState, thread: BgpOrBfdThreadName, context:
   return state
 }
 
-/**
- * Writes a new or resolved FRR error to the log and to the ConfigurationState object. A new error also emits a Kubernetes
- * Event.
- */
+/** Logs a new or resolved FRR error and records it in the ConfigurationState. A new error also emits an Event. */
 function reportFrrError({ config, bgp }: PeersState, problem: string | undefined, context: Context<Message>): void {
   if (problem === bgp?.problem) return
   const { api, nodeName } = config

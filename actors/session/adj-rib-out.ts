@@ -41,10 +41,7 @@ export interface AdjRibOut {
   readonly wanted: number
   /** A snapshot of the routes that the peer will have once all `pending` UPDATEs are sent. */
   readonly baseline?: RibOutSnapshot
-  /**
-   * The desired routes at the last time when all UPDATEs had been sent. The next UPDATEs are computed from the changes since
-   * then.
-   */
+  /** A snapshot of the routes from the last time that all UPDATEs had been sent. New UPDATEs are computed against it. */
   readonly sentBaseline?: RibOutSnapshot
 }
 

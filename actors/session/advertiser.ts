@@ -53,7 +53,7 @@ function advertise(state: AdvertiserState, context: Context<RouterAdvertiserMess
       context.log.warn("cannot send Router Advertisements to BGP peers", { op: "advertiseRouter", device, error })
     }
     scheduleNext(retryMs)
-    // Reset `sent`, so that the next Router Advertisements use the short initial interval. Routers may have forgotten this node.
+    // Routers may have forgotten this node, so start over with the short initial interval.
     return { device, sent: 0, error }
   }
   if (state.sent === 0) {
@@ -85,7 +85,7 @@ export function reconcileRouterAdvertisers<M>(
     else context.stop(ref)
   }
   for (const device of devices) {
-    // This actor's siblings use BGPPeer names as their IDs. Such a name cannot contain a colon, so this ID is unique.
+    // The colon prevents a clash with the IDs of the peer actors, which are BGPPeer names.
     const spec = { id: `advertiser:${device}`, actor: routerAdvertiserActor, config: { device } }
     if (!next.has(device)) next.set(device, context.spawn(spec))
   }

@@ -48,7 +48,7 @@ type Message =
 interface PeerEntry {
   readonly ref: ActorRef<BgpPeerActorMessage>
   readonly desired: DesiredBgpPeer
-  /** True while the peer's actor is running, as far as its start and exit notifications show. */
+  /** True from the notification that the peer's actor has started until the notification that it has exited. */
   readonly isAlive: boolean
   /** True while the session closes. Its actor is stopped afterwards. */
   readonly isClosing: boolean
@@ -287,7 +287,7 @@ function onExited(state: BgpState, name: string, exit: ActorExit, context: BgpCo
   const entry = state.peers.get(name)
   if (entry === undefined) return state
   if (entry.isClosing) return onClosed(state, name, context)
-  const crashReason = `session was restarted after a crash: ${exit.error ?? exit.reason}`
+  const crashReason = `the session was restarted after an internal error: ${exit.error ?? exit.reason}`
   const { imports: _imports, ...known } = entry
   const peers = new Map(state.peers).set(name, { ...known, isAlive: false, crashReason })
   const next = syncKernelRoutes({ ...state, peers }, context)

@@ -58,10 +58,7 @@ export function stepCollidingBgpSession(
   return isClosed ? undefined : { session, connection: number }
 }
 
-/**
- * Performs a state machine effect for the second session of a connection collision. That session never reconnects or advertises
- * routes. Returns true if the session has ended.
- */
+/** Performs a state machine effect for the second connection of a collision. Returns true if its session has ended. */
 function perform(
   effect: BgpFsmEffect,
   connection: BgpConnection | undefined,

@@ -32,10 +32,7 @@ export interface BgpConnection {
    * again.
    */
   write(bytes: Uint8Array): boolean
-  /**
-   * Tells the connection that one batch of its events has been processed. The connection stops reading from the socket while too
-   * many batches are unprocessed.
-   */
+  /** Confirms that a batch of events was processed. Reading from the socket pauses while too many are unconfirmed. */
   acknowledge(): void
   /** Flushes and closes the connection. Later input is ignored. */
   finish(): void
@@ -43,10 +40,7 @@ export interface BgpConnection {
 }
 
 export interface BgpConnectionHandlers {
-  /**
-   * Called with the next events for the BGP state machine, in order. The call never interrupts a message handler of the peer
-   * actor.
-   */
+  /** Delivers events for the BGP state machine, in order. It is never called while the peer actor handles a message. */
   events(events: readonly BgpFsmEvent[]): void
   /** Called when the buffer has space again after `write` returned false. */
   drained(): void
@@ -57,7 +51,7 @@ export interface BgpConnectionHandlers {
 /** Reading from the socket pauses when this many received chunks are waiting to be processed. A chunk has at most 64 KiB. */
 const maxPendingChunks = 4
 
-/** The time that the peer gets to read the last NOTIFICATION and to close. Then this node closes the connection. */
+/** How long this node waits for the peer to read the last NOTIFICATION and close the connection. */
 const lingerMs = 1_000
 
 /**
@@ -76,13 +70,13 @@ export const openBgpConnection = (
   environment: ActorEnvironment,
   target: TcpConnectOptions,
   options: BgpConnectionOptions,
-  on: BgpConnectionHandlers,
+  handlers: BgpConnectionHandlers,
 ): BgpConnection =>
   createConnection(
     environment,
     options,
-    on,
-    (handlers) => environment.network.connectTcp(target, handlers),
+    handlers,
+    (tcpHandlers) => environment.network.connectTcp(target, tcpHandlers),
     (error, isOpen) => describeConnectionError(error, target, isOpen),
   )
 
@@ -91,13 +85,13 @@ export function adoptInboundBgpConnection(
   environment: ActorEnvironment,
   incoming: InboundBgpConnection,
   options: BgpConnectionOptions,
-  on: BgpConnectionHandlers,
+  handlers: BgpConnectionHandlers,
 ): { readonly connection: BgpConnection; readonly opened: BgpFsmEvent } {
   const connection = createConnection(
     environment,
     options,
-    on,
-    (handlers) => incoming.take(handlers),
+    handlers,
+    (tcpHandlers) => incoming.take(tcpHandlers),
     describeNetworkError,
     true,
   )
@@ -109,7 +103,7 @@ const noLocalAddressError = "the connection has no local address"
 function createConnection(
   environment: ActorEnvironment,
   { counters, shouldKeepUpdates }: BgpConnectionOptions,
-  on: BgpConnectionHandlers,
+  handlers: BgpConnectionHandlers,
   startTcp: (handlers: TcpHandlers) => TcpConnection,
   explain: (error: NetworkError, isOpen: boolean) => string,
   isOpen = false,
@@ -130,7 +124,7 @@ function createConnection(
       if (ignoresInput) return
       const event = buildOpenedEvent()
       if (event === undefined) fail(noLocalAddressError)
-      else on.events([event])
+      else handlers.events([event])
     },
     data(bytes) {
       if (ignoresInput) return
@@ -138,8 +132,8 @@ function createConnection(
       const events: BgpFsmEvent[] = []
       for (const message of frames.messages) {
         const event = decodeEvent(message)
-        // Report consecutive KEEPALIVEs, or consecutive UPDATEs whose content is discarded, as one event. They only reset the
-        // hold timer, and a peer that sends a full routing table causes thousands of them.
+        // Merge a run of KEEPALIVEs, or of discarded UPDATEs, into one event. They only restart the hold timer, and a full
+        // routing table takes thousands of UPDATEs.
         const onlyResetsHoldTimer =
           event.kind === "keepalive" || (event.kind === "update" && event.update === undefined)
         const isRepeat = onlyResetsHoldTimer && events.at(-1)?.kind === event.kind
@@ -151,11 +145,11 @@ function createConnection(
       if (events.length === 0) return
       pendingChunks++
       if (pendingChunks === maxPendingChunks) tcp.pause?.()
-      on.events(events)
+      handlers.events(events)
     },
     drained() {
       stopSendHold()
-      if (!ignoresInput) on.drained()
+      if (!ignoresInput) handlers.drained()
     },
     closed(error) {
       isClosed = true
@@ -163,13 +157,13 @@ function createConnection(
       stopLinger()
       if (!ignoresInput)
         deliverLastEvents([omitUndefined({ kind: "tcp-closed", error: error && explain(error, isConnected) })])
-      on.onClosed()
+      handlers.onClosed()
     },
   })
 
   function deliverLastEvents(events: readonly BgpFsmEvent[]): void {
     ignoresInput = true
-    on.events(events)
+    handlers.events(events)
   }
 
   function fail(error: string): void {

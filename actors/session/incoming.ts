@@ -11,16 +11,13 @@ import type {
 /** An accepted connection. It buffers input until a session adopts it. */
 export interface InboundBgpConnection {
   readonly remote: Endpoint
-  /**
-   * Hands the TCP connection over to a BGP session. Call it only once. `on.opened` is not called, because the connection is
-   * already open.
-   */
-  take(on: TcpHandlers): TcpConnection
+  /** Hands the open TCP connection over to a BGP session. Call it only once. `handlers.opened` is not called. */
+  take(handlers: TcpHandlers): TcpConnection
   /** Closes the connection, after the NOTIFICATION if there is one. */
   refuse(notification?: BgpNotification): void
 }
 
-/** The maximum input that is buffered before a session adopts the connection. It is larger than any OPEN. */
+/** The maximum number of bytes that are buffered until a BGP session takes over the connection. Any OPEN fits. */
 const maxBufferedBytes = 8_192
 /** An inbound connection is closed if no BGP session takes it over within this time. */
 const adoptTimeoutMs = 5_000
@@ -50,9 +47,9 @@ export function createInboundTcpHandlers(
 
   const incoming: InboundBgpConnection = {
     remote: tcp.remote,
-    take(on) {
+    take(sessionHandlers) {
       stopWaiting()
-      handlers = on
+      handlers = sessionHandlers
       if (buffered.length > 0 || closure !== undefined) environment.immediate(flush)
       return tcp
     },

@@ -7,17 +7,11 @@ import { parsePrefix } from "../../protocols/prefix.ts"
 import type { Result } from "../../common/result.ts"
 import type { KernelRoute, KernelRoutingRule, RoutingChange } from "../../supervision/environment.ts"
 
-/**
- * The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses
- * it.
- */
+/** The routing protocol number (rtm_protocol, FRA_PROTOCOL) that marks routes and rules of Troupe. No other program uses it. */
 export const kernelRouteProtocolId = 179
 /** The priority of Troupe's policy routing rules: after those of most CNIs, before the main table (32766). */
 const routingRulePriority = 17_900
-/**
- * The priority of the policy routing rules that make packets from the configured `sources` prefixes try the main routing table
- * first. These rules ignore that table's default route.
- */
+/** The priority of the rules that make packets from `sources` try the main table first, except for its default route. */
 const mainFirstPriority = 17_899
 const mainTable = 254
 /** The metric with which routes imported from BGP peers are installed in the kernel. */
@@ -39,8 +33,8 @@ export interface ImportedPeerRoutes {
 }
 
 /**
- * The source prefixes of one peer's policy routing rules. `prefixes` are those that this node advertises to the peer. Packets
- * sent from these prefixes are routed by `table`, which holds the routes imported from the peer.
+ * The prefixes that this node advertises to one peer. Packets with a source address in these prefixes are routed by `table`,
+ * which holds the routes imported from that peer.
  */
 export interface PolicyRoutingSourcePrefixes {
   readonly table: number
@@ -77,7 +71,7 @@ export const toRoutingRuleKey = ({ from, table, priority, suppressPrefixLength }
 export function planKernelRoutes(
   imports: readonly ImportedPeerRoutes[],
   announced: readonly PolicyRoutingSourcePrefixes[],
-  reach: NextHopResolver,
+  resolveNextHop: NextHopResolver,
 ): KernelRoutingPlan {
   const candidates = new Map<
     string,
@@ -88,7 +82,7 @@ export function planKernelRoutes(
   let unreachableError: string | undefined
   for (const { peer, table, isExternal, peerRouterId, device, routes } of imports) {
     for (const route of routes) {
-      const hop = reach(route.nextHop, device)
+      const hop = resolveNextHop(route.nextHop, device)
       if (!hop.ok) {
         unreachable++
         unreachableError ??= hop.error

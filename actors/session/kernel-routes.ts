@@ -152,7 +152,7 @@ function reconcile(state: KernelRoutesState, context: KernelContext): void {
   state.pending = [...diffKernelRoutingState(installed, plan)].reverse()
   if (plan.unreachableError !== undefined) recordError(state, plan.unreachableError, context.log)
   if (plan.omittedRules > 0) {
-    const error = `${plan.omittedRules} Service addresses have no routing rule because the limit is ${maxRoutingRules}; advertise aggregated prefixes`
+    const error = `${plan.omittedRules} policy routing rules were skipped because the limit is ${maxRoutingRules}. Advertise aggregated prefixes to need fewer rules.`
     recordError(state, error, context.log)
   }
   applyBatch(state, context)
@@ -216,10 +216,7 @@ function recordChange(installed: NonNullable<KernelRoutesState["installed"]>, ch
   }
 }
 
-/**
- * Records the first error that occurs while the kernel's routes are updated. The error is logged only if it is new and route
- * import is in use.
- */
+/** Records the first error of a kernel route update. Logs it only if it is new and route import is in use. */
 function recordError(state: KernelRoutesState, error: string, log: KernelContext["log"]): void {
   if (state.error !== undefined) return
   state.error = error

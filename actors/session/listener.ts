@@ -64,13 +64,10 @@ interface ListenerState {
   readonly refusalLoggedMs: number
 }
 
-/**
- * The delay before a listening socket that failed is opened again. It is also the interval for checking whether the socket's VRF
- * device was recreated.
- */
+/** The interval for retrying a failed listening socket, and for checking whether its VRF device was recreated. */
 const retryMs = 3_000
 const refusalEveryMs = 10_000
-/** The TTL of the listener's packets. With it, even the first packet passes the peer's TTL security (RFC 5082). */
+/** The TTL of the listener's packets. It is the maximum, so that peers with TTL security accept them (RFC 5082). */
 const maxTtl = 255
 
 export const bgpListenerActor: Actor<BgpListenerConfig, ListenerState, BgpListenerMessage> = {
@@ -176,7 +173,7 @@ function admit(
     const { address, key, name } = admission
     const other = admitted.get(address)
     if (other !== undefined) {
-      notify(admission, `peer ${other.name} already listens for ${address} on the same port`)
+      notify(admission, `BGPPeer ${other.name} already accepts connections from ${address} on the same port`)
       continue
     }
     const needsKey = key.md5Password !== undefined || key.authentication !== undefined
@@ -200,7 +197,7 @@ function onAccept(
   const { address } = incoming.remote
   const admission = state.admitted.get(address)
   if (admission === undefined)
-    return refuse(state, incoming, "no BGPPeer of this node accepts connections from this address", context)
+    return refuse(state, incoming, `no BGPPeer on this node accepts connections from ${address}`, context)
   const { minimumTtl, ref } = admission
   const ttlError = minimumTtl === undefined ? undefined : secure(minimumTtl)
   if (ttlError !== undefined) return refuse(state, incoming, ttlError, context)

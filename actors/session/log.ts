@@ -41,15 +41,15 @@ export function logUnadvertisableRoutes(
   log: Log,
   peer: DesiredBgpPeer,
   before: readonly UnadvertisableRoute[],
-  now: readonly UnadvertisableRoute[],
+  after: readonly UnadvertisableRoute[],
 ): void {
   const known = new Set(before.map(({ prefix, reason }) => `${prefix} ${reason}`))
-  const fresh = now.filter(({ prefix, reason }) => !known.has(`${prefix} ${reason}`))
+  const fresh = after.filter(({ prefix, reason }) => !known.has(`${prefix} ${reason}`))
   for (const { prefix, reason } of fresh.slice(0, maxLoggedRefusals)) {
     log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), prefix, error: reason })
   }
   if (fresh.length > maxLoggedRefusals) {
-    const error = `${fresh.length - maxLoggedRefusals} more prefixes cannot be announced`
+    const error = `${fresh.length - maxLoggedRefusals} more prefixes cannot be advertised to this peer`
     log.error("failed to send BGP update", { op: "sendUpdate", ...buildLogFields(peer), error })
   }
 }

@@ -20,8 +20,8 @@ export type BgpCommand =
   | { readonly kind: "shutdown"; readonly replyTo: ActorRef<{ readonly kind: "shut-down" }> }
 
 /**
- * An incremental update of the desired BGP peers and routes. `update.header` lists all peers, and the sessions of unlisted peers
- * are closed. The entries of `update` map a prefix to its routes.
+ * An incremental update of the desired BGP peers and routes. `update.header` lists all peers. Sessions to any other peer are
+ * closed. Each entry of `update` holds the routes for one prefix.
  */
 export interface DesiredPeersUpdate {
   readonly kind: "peers-update"
@@ -136,16 +136,12 @@ export interface BgpSessionReport {
   readonly name: string
   readonly address: string
   readonly port: number
-  /** The configured local AS number. */
   readonly myASN: number
   readonly peerASN: BgpPeerSettings["peerASN"]
   readonly state: "idle" | "connect" | "active" | "open-sent" | "open-confirm" | "established"
   /** The time of the last change of `state`, in Unix milliseconds. */
   readonly sinceMs: number
-  /**
-   * The time at which the session last left Established, in Unix milliseconds. Absent if it has not since the actor
-   * started.
-   */
+  /** The time at which the session last left Established, in Unix milliseconds. Absent if it has not since the actor started. */
   readonly lostMs?: number
   /**
    * The time of the last change of the password or key, in Unix milliseconds. Absent if there was none since the actor
@@ -159,9 +155,7 @@ export interface BgpSessionReport {
   readonly updatesSent: number
   /** Message counts since the peer actor started. Absent if the FRR backend does not provide them. */
   readonly messages?: { readonly sent: BgpMessageCounts; readonly received: BgpMessageCounts }
-  /**
-   * The number of times that the session became Established since the peer actor started. `downs` counts how often it went down.
-   */
+  /** How often the session has become Established since the peer actor started. `downs` counts how often it went down. */
   readonly ups: number
   readonly downs: number
   /** The capabilities in the most recent OPEN that this node sent. `received` has those of the peer. */

@@ -5,7 +5,7 @@ import { toEnclosingPrefix } from "../../protocols/prefix.ts"
 import type { BgpPeerSettings } from "./messages.ts"
 import { listBgpSessionIpFamilies } from "./offer.ts"
 
-interface Facts {
+interface NextHopInputs {
   /** This node's address on the connection. */
   readonly local: Ip
   readonly peer: string
@@ -17,8 +17,8 @@ interface Facts {
 }
 
 /** Selects the next hop for each family (RFC 4271 §5.1.3, RFC 4760 §3, RFC 2545 §3, RFC 8950 §3). */
-export function selectNextHops(facts: Facts): Readonly<Record<IpFamily, NextHop>> {
-  return { ipv4: selectNextHop("ipv4", facts), ipv6: selectNextHop("ipv6", facts) }
+export function selectNextHops(inputs: NextHopInputs): Readonly<Record<IpFamily, NextHop>> {
+  return { ipv4: selectNextHop("ipv4", inputs), ipv6: selectNextHop("ipv6", inputs) }
 }
 
 /**
@@ -28,10 +28,7 @@ export function selectNextHops(facts: Facts): Readonly<Record<IpFamily, NextHop>
 export const needsNextHopFromInterface = (settings: BgpPeerSettings, local: Ip): boolean =>
   listBgpSessionIpFamilies(settings).some((family) => family !== getIpFamily(local))
 
-/**
- * Returns true if routes should switch from the next hop `before` to `next`. That requires `next` to be usable, and `before` to
- * be unreachable or no longer an address of the interface.
- */
+/** Returns true if `next` is usable and should replace `before`, because `before` is unreachable or has left the interface. */
 export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAddresses: readonly string[]): boolean {
   if (next.kind !== "reachable" || before.kind === "unwanted") return false
   if (before.kind === "unreachable") return true
@@ -40,29 +37,29 @@ export function shouldReplaceNextHop(next: NextHop, before: NextHop, interfaceAd
 
 const familyNames: Readonly<Record<IpFamily, string>> = { ipv4: "IPv4", ipv6: "IPv6" }
 
-function selectNextHop(family: IpFamily, facts: Facts): NextHop {
-  if (!facts.families.includes(family)) return { kind: "unwanted" }
-  if (!facts.negotiated.families.includes(family)) {
+function selectNextHop(family: IpFamily, inputs: NextHopInputs): NextHop {
+  if (!inputs.families.includes(family)) return { kind: "unwanted" }
+  if (!inputs.negotiated.families.includes(family)) {
     return { kind: "unreachable", reason: `the peer does not support ${familyNames[family]} unicast` }
   }
-  return family === "ipv4" ? selectIpv4NextHop(facts) : selectIpv6NextHop(facts)
+  return family === "ipv4" ? selectIpv4NextHop(inputs) : selectIpv6NextHop(inputs)
 }
 
 /** Selects the next hop of IPv4 routes. It prefers an IPv4 address, which every router supports. */
-function selectIpv4NextHop(facts: Facts): NextHop {
-  const { local, negotiated } = facts
+function selectIpv4NextHop(inputs: NextHopInputs): NextHop {
+  const { local, negotiated } = inputs
   if (getIpFamily(local) === "ipv4") return { kind: "reachable", nextHop: local }
-  const own = listAddresses(facts).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
+  const own = listAddresses(inputs).find((ip) => getIpFamily(ip) === "ipv4" && !isLinkLocal(ip))
   if (own !== undefined && !isLinkLocal(local)) return { kind: "reachable", nextHop: own }
-  if (negotiated.extendedNextHop) return selectIpv6NextHop(facts)
+  if (negotiated.extendedNextHop) return selectIpv6NextHop(inputs)
   const reason =
     "the interface has no IPv4 address for the next hop, and the peer does not accept an IPv6 next hop (RFC 8950)"
   return own === undefined ? { kind: "unreachable", reason } : { kind: "reachable", nextHop: own }
 }
 
-function selectIpv6NextHop(facts: Facts): NextHop {
-  const { local, peer } = facts
-  const own = listAddresses(facts).filter((ip) => getIpFamily(ip) === "ipv6")
+function selectIpv6NextHop(inputs: NextHopInputs): NextHop {
+  const { local, peer } = inputs
+  const own = listAddresses(inputs).filter((ip) => getIpFamily(ip) === "ipv6")
   const global = getIpFamily(local) === "ipv6" && !isLinkLocal(local) ? local : own.find((ip) => !isLinkLocal(ip))
   const link = isLinkLocal(local) ? local : own.find(isLinkLocal)
   if (global === undefined) {
@@ -87,7 +84,7 @@ function isOnLink(local: Ip, peer: string): boolean {
 }
 
 /** Returns the interface's addresses, without loopback addresses. */
-const listAddresses = ({ interfaceAddresses }: Facts): readonly Ip[] =>
+const listAddresses = ({ interfaceAddresses }: NextHopInputs): readonly Ip[] =>
   interfaceAddresses
     .map((text) => parseIp(text.split("%")[0] ?? ""))
     .filter((ip) => ip !== undefined && ip !== "::1" && !ip.startsWith("127.")) as Ip[]

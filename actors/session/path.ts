@@ -9,13 +9,13 @@ import type { BgpPeerBfdState } from "./messages.ts"
  */
 export function bfdChangeToBgpEvents(
   before: BgpPeerBfdState | undefined,
-  now: BgpPeerBfdState,
+  after: BgpPeerBfdState,
   session: BgpSession | undefined,
 ): readonly BgpFsmEvent[] {
   if (before === undefined || session === undefined) return []
-  if (now.losses > before.losses) return [buildBfdDownEvent(session)]
-  if (!now.isUp || before.isUp) return []
-  // A connection attempt that started while BFD was down may take long to time out, so restart the attempt.
+  if (after.losses > before.losses) return [buildBfdDownEvent(session)]
+  if (!after.isUp || before.isUp) return []
+  // An attempt to connect that began while BFD was down may be slow to time out, so start a new one.
   if (session.state === "connect")
     return [{ kind: "tcp-closed", error: "the connection attempt was restarted because BFD came up" }, retryEvent]
   return session.state === "idle" || session.state === "active" ? [retryEvent] : []

@@ -54,7 +54,7 @@ function stopForPrefixLimit(
     { kind: "stop", notification: buildMaxPrefixesNotification(family, maximum) },
     context,
   )
-  const lastError = `the peer exceeded the import limit of ${maximum} routes; the session stays down until its settings change`
+  const lastError = `the peer exceeded the import limit of ${maximum} routes, so the session stays down until its settings change`
   return { ...ended, lastError }
 }
 

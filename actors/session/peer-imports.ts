@@ -13,7 +13,7 @@ const debounceMs = 20
 /** The delay before a ROUTE-REFRESH is sent. It limits how often a peer with flapping routes is asked to resend them. */
 const refreshDelayMs = 2_000
 
-/** Stores the routes of an UPDATE. Returns the family that exceeds its prefix limit, if that must end the session. */
+/** Stores the routes of an UPDATE. If the session must end because of the prefix limit, returns the offending family. */
 export function importRoutesFromPeer(
   state: BgpPeerActorState,
   update: ReceivedBgpUpdate,

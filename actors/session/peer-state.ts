@@ -26,7 +26,7 @@ export interface BgpPeerActorConfig {
   readonly name: string
   readonly parent: ActorRef<BgpPeerActorEvent>
   readonly retry: BgpConnectBackoff
-  /** The time for which a drained node sends its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
+  /** How long a drained node advertises its routes with GRACEFUL_SHUTDOWN before it withdraws them. */
   readonly drainMs: number
 }
 
@@ -66,7 +66,7 @@ export type BgpPeerActorMessage =
   | { readonly kind: "next-hops" }
   /** Performs a route refresh that the rate limit delayed. */
   | { readonly kind: "route-refresh"; readonly family: IpFamily }
-  /** The wait after advertising routes with GRACEFUL_SHUTDOWN is over, so the session can now be closed. */
+  /** The GRACEFUL_SHUTDOWN period has ended, so the session can now be closed. */
   | { readonly kind: "drained-out"; readonly notification: BgpNotification }
   | { readonly kind: "graceful-shutdown-over" }
   /** The routes imported from the peer have changed, and must now be sent to the parent actor. */

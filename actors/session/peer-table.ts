@@ -47,7 +47,7 @@ export class DesiredBgpPeerTable {
 
 const defaultLocalPref = 100
 
-/** Sets FRR's default LOCAL_PREF on iBGP routes that have none. With an FRR backend, FRR does this itself. */
+/** Gives iBGP routes without a LOCAL_PREF the default that FRR uses. Does nothing if the backend is FRR. */
 function withDefaultLocalPref(
   { session, frr }: DesiredPeersWithoutRoutes[number],
   groups: readonly RouteGroup[],

@@ -41,7 +41,7 @@ export const bgpPeerActor: Actor<BgpPeerActorConfig, BgpPeerActorState, BgpPeerA
     rejected: createRejectedRouteCounts(),
   }),
   receive: (state, message, context) => report(handle(state, message, context), context),
-  /** Drops all connections without a NOTIFICATION. If the actor stops without a `close` command, it is about to be restarted. */
+  /** Drops all connections without a NOTIFICATION, because an actor that stops without `close` is about to be restarted. */
   stop(state) {
     for (const connection of state.open.values()) connection.destroy()
   },
@@ -142,8 +142,8 @@ function configure(state: BgpPeerActorState, peer: DesiredBgpPeer, context: BgpP
 }
 
 /**
- * Selects the Cease subcode for closing a session whose settings have changed. If the peer's address, interface or VRF changed,
- * it is Peer De-configured. The old router then drops the routes instead of waiting for a graceful restart.
+ * Selects the Cease subcode for a session whose settings have changed. A new peer address, interface or VRF gives Peer
+ * De-configured, so that the old router drops the routes instead of waiting for a graceful restart.
  */
 const selectCeaseSubcode = (before: DesiredBgpPeer | undefined, { session }: DesiredBgpPeer): number =>
   before === undefined || isSameBgpPeerRouter(before.session, session)

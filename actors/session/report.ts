@@ -34,8 +34,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
     lostMs: state.lostMs,
     passwordChangedMs: state.passwordChangedMs,
     lastError: session?.state === "established" ? lastError : (listenError ?? lastError),
-    // Before the first routes are advertised, this number is an estimate. It may count a prefix once for each of its route
-    // groups.
+    // Until routes are first advertised, this is an estimate that may count a prefix twice if it is in two route groups.
     prefixesDesired: ribOut?.wanted ?? countPrefixesInPeerFamilies(desired.session, desired.routes),
     prefixesSent: ribOut?.sent.size ?? 0,
     updatesSent: state.updatesSent,
@@ -50,10 +49,7 @@ export function buildBgpSessionReport(state: BgpPeerActorState, desired: Desired
   })
 }
 
-/**
- * The maximum number of capabilities in a report. An OPEN can hold two thousand, but real routers send fewer than
- * twenty.
- */
+/** The maximum number of capabilities in a report. An OPEN can hold two thousand, but real routers send fewer than twenty. */
 const maxCapabilities = 64
 
 export const listCapabilities = ({ capabilities }: BgpOpenMessage): readonly BgpCapabilityReport[] =>

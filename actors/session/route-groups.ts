@@ -5,8 +5,8 @@ import type { AdvertisedRoute } from "../../decisions/announcement/route.ts"
 type Attributes = Omit<RouteGroup, "prefixes">
 
 /**
- * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged: the union
- * of the communities, the first LOCAL_PREF, the lowest MED and the shortest prepend.
+ * Groups a peer's routes by path attributes, in a deterministic order. Routes for the same prefix are merged into one, which has
+ * all their communities, the first LOCAL_PREF, the lowest MED and the fewest AS path prepends.
  */
 export function groupRoutesForPeer(peer: string, advertised: Iterable<AdvertisedRoute>): readonly RouteGroup[] {
   const byPrefix = new Map<string, Attributes>()

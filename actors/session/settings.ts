@@ -11,9 +11,7 @@ export type BgpConnectBackoff = BgpSessionConfig["retry"]
 /** MetalLB's connect back-off: 0, 1, 2, 4 … 120 seconds. */
 export const defaultConnectBackoff: BgpConnectBackoff = { firstMs: 1_000, maxMs: 120_000 }
 
-/**
- * The maximum back-off of a passive BGP session. After a failure, the session refuses the peer's connections during the back-off.
- */
+/** The maximum back-off of a passive BGP session. It is short, because the peer's connections are refused meanwhile. */
 const maxPassiveIdleMs = 8_000
 
 export interface ValidatedBgpSessionSettings {
@@ -30,7 +28,7 @@ export function validateAndConvertBgpSettings(
   const { myASN, peerASN, holdSeconds, keepaliveSeconds, connectSeconds, routerId, fallbackRouterId } = settings
   const target = buildBgpTcpConnectOptions(settings, network)
   if (!target.ok) return target
-  if (routerId !== undefined && !isIpv4(routerId)) return err(`router id "${routerId}" is not an IPv4 address`)
+  if (routerId !== undefined && !isIpv4(routerId)) return err(`router ID "${routerId}" is not an IPv4 address`)
   // If a connect time is configured, it is used as a constant ConnectRetryTime (RFC 4271 §8.2.1.4) instead of the back-off.
   const connectMs = connectSeconds === undefined ? undefined : connectSeconds * 1000
   const isPassive = settings.passive === true

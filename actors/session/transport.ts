@@ -11,8 +11,8 @@ const maxPasswordOctets = 80
 const maxTtl = 255
 
 /**
- * Validates the transport settings and returns the socket options. The error contains no secret. Without TTL security
- * (RFC 5082 §3), the system's TTL is used regardless of `ebgpMultiHop`, as in MetalLB's native mode.
+ * Validates the TCP settings of a BGP peer and returns the socket options. Error messages never contain a secret.
+ * As in MetalLB's native mode, `ebgpMultiHop` does not change the TTL. Only TTL security does (RFC 5082 §3).
  */
 export function buildBgpTcpConnectOptions(
   settings: BgpPeerSettings,
@@ -26,7 +26,7 @@ export function buildBgpTcpConnectOptions(
     return err(`link-local peer address ${address} needs an interface`)
   }
   if (sourceAddress !== undefined && getCanonicalFamily(sourceAddress) !== (family ?? "ipv6")) {
-    return err(`source address "${sourceAddress}" is not in the address family of peer ${address}`)
+    return err(`source address "${sourceAddress}" must be in the same address family as peer ${address}`)
   }
   if (password !== undefined && network.supportsTcpMd5 !== true) {
     return err("a TCP MD5 password (RFC 2385) is configured, but TCP MD5 signatures are not supported on this host")
@@ -35,12 +35,10 @@ export function buildBgpTcpConnectOptions(
     return err(`the password exceeds Linux's limit of ${maxPasswordOctets} octets for TCP MD5`)
   }
   if (password !== undefined && authentication !== undefined) {
-    return err("a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them")
+    return err("a TCP MD5 password and a TCP-AO key cannot both be configured")
   }
   if (authentication !== undefined && network.supportsTcpAo !== true) {
-    return err(
-      "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO",
-    )
+    return err("this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO")
   }
   if (authentication !== undefined && new TextEncoder().encode(authentication.key).length > maxPasswordOctets) {
     return err(`the TCP-AO key exceeds Linux's limit of ${maxPasswordOctets} octets`)
@@ -52,13 +50,11 @@ export function buildBgpTcpConnectOptions(
     return err("an unnumbered peer cannot use a listen port, because inbound connections are matched by address")
   }
   if (settings.passive === true && settings.listenPort === undefined) {
-    return err("a passive session needs a listen port")
+    return err("a passive BGP session requires a port to listen on")
   }
   const bound = device ?? vrf
   if ((bound !== undefined || ttlSecurityHops !== undefined) && network.supportsTcpRouting !== true) {
-    return err(
-      "an interface, a VRF or TTL security is configured, but this host does not support the TCP socket options",
-    )
+    return err("this host lacks the TCP socket options needed for the peer's interface, VRF or TTL security")
   }
   return ok(
     omitUndefined({

@@ -2,7 +2,7 @@ import { encodeEthernetFrame, etherTypes, type TruncatedInputError } from "../et
 import type { Ip } from "../ip.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** ARP operation codes, https://www.iana.org/assignments/arp-parameters; others exist and are kept as numbers. */
+/** The ARP operation codes that Troupe uses (https://www.iana.org/assignments/arp-parameters). */
 export const arpOperations = { request: 1, reply: 2 } as const
 const ethernetHardware = 1
 const packetLength = 28
@@ -43,7 +43,7 @@ export function decodeArp(payload: Uint8Array): Result<ArpPacket, ArpDecodeError
 
 const fixedPart = [0, ethernetHardware, etherTypes.ipv4 >> 8, etherTypes.ipv4 & 0xff, 6, 4]
 
-/** Encodes a 28-byte ARP packet. Avoids DataView, which would move the small array out of V8's heap. */
+/** Encodes a 28-byte ARP packet. It avoids DataView, which is slow for small arrays. */
 export function encodeArp(packet: ArpPacket): Uint8Array {
   const bytes = new Uint8Array(packetLength)
   bytes.set(fixedPart, 0)

@@ -3,9 +3,9 @@ import { type Ip, ipToBytes } from "../ip.ts"
 import { bfdPorts } from "./iana.ts"
 
 /**
- * A BFD Echo packet has this node's IP address as its destination, and is sent to the neighbor's MAC. The neighbor then forwards
- * it back (RFC 5881 §4). The kernel never puts a packet for a local address on the wire, so this module builds the raw frame. The
- * payload is a magic number, the discriminator and a sequence number.
+ * The addresses for sending BFD Echo packets. An Echo packet has this node's own IP address as its destination, and is sent to
+ * the neighbor's MAC, so the neighbor forwards it back (RFC 5881 §4). The kernel would deliver such a packet locally, so this
+ * module builds the raw frame. The payload is a magic number, the discriminator and a sequence number.
  */
 
 export interface BfdEchoAddresses {
@@ -64,7 +64,7 @@ export function encodeBfdEchoFrame(path: BfdEchoAddresses, echo: BfdEchoPayload)
   return bytes
 }
 
-/** A decoded BFD frame: a neighbor's Control packet, which reveals the neighbor's MAC, or an Echo packet that has looped back. */
+/** A received BFD frame: either a neighbor's Control packet, with the neighbor's MAC, or a returned Echo packet. */
 export type BfdFrame =
   | { readonly kind: "control"; readonly from: Ip; readonly mac: Uint8Array }
   | ({ readonly kind: "echo"; readonly address: Ip } & BfdEchoPayload)

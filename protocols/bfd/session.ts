@@ -46,10 +46,7 @@ export type BfdFsmEffect =
 
 type Step = readonly [BfdSession, readonly BfdFsmEffect[]]
 
-/**
- * State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the
- * state.
- */
+/** State transitions by local state (row) and remote state (column), from RFC 5880 §6.8.6. An empty cell keeps the state. */
 const table: { readonly [S in BfdSessionState]: { readonly [P in BfdSessionState]?: BfdSessionState } } = {
   "admin-down": {},
   down: { down: "init", init: "up" },
@@ -174,8 +171,7 @@ function changeState(session: BfdSession, to: BfdSessionState, diagnosticCode: n
 
 function changeSettings(before: BfdSession, settings: BfdSettings, random: number): Step {
   const desired = before.state === "up" ? settings.desiredMinTxUs : getBfdTxIntervalWhileNotUpUs(settings)
-  // When echo mode is turned off, forget that an Echo packet has returned. One must return again before losses count as a
-  // failure.
+  // Turning echo mode off resets `hasReturned`, so that lost Echo packets are not a failure until one has returned again.
   const echo = settings.echoIntervalUs === undefined ? { ...before.echo, hasReturned: false } : before.echo
   const session = advertise({ ...before, settings, echo }, desired, settings.requiredMinRxUs)
   if (hasSameParameters(before, session) && before.settings.passive === settings.passive) return adjustEcho(session)
@@ -189,8 +185,8 @@ const hasSameParameters = (a: BfdSession, b: BfdSession): boolean =>
   a.settings.requiredMinEchoRxUs === b.settings.requiredMinEchoRxUs
 
 /**
- * Advertises new intervals (RFC 5880 §6.8.3). While Up, a longer transmit or shorter receive interval takes effect only
- * after the Poll Sequence. Other changes apply at once.
+ * Advertises new intervals to the peer (RFC 5880 §6.8.3). While the session is Up, a longer transmit interval or a shorter
+ * receive interval takes effect only after the Poll Sequence. Other changes apply immediately.
  */
 function advertise(session: BfdSession, desiredMinTxUs: number, requiredMinRxUs: number): BfdSession {
   const advertised = { ...session, desiredMinTxUs, requiredMinRxUs }
@@ -299,10 +295,7 @@ function watchEchoes(session: BfdSession): readonly BfdFsmEffect[] {
   return [{ kind: "set-timer", timer: "echo-detect", afterMs: (session.settings.detectMultiplier * intervalUs) / 1000 }]
 }
 
-/**
- * Returns how long a closing BFD session keeps sending AdminDown (RFC 5880 §6.8.16). Returns 0 if it has no current packet from
- * the peer.
- */
+/** Returns how long a closing session keeps sending AdminDown (RFC 5880 §6.8.16), or 0 if the peer is silent. */
 export const computeAdminDownLingerMs = (session: BfdSession): number =>
   (computeRemoteDetectionTimeUs(session) ?? 0) / 1000
 

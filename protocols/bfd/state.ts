@@ -36,7 +36,7 @@ export interface BfdSession {
    * changed while it was running, so another Poll Sequence must follow.
    */
   readonly poll: "none" | "sent" | "repeat"
-  /** The transmit interval, in microseconds, that the running transmit timer is based on. It is 0 if the timer is not running. */
+  /** The interval with which the transmit timer was started, in microseconds. 0 if the timer is not running. */
   readonly pacedUs: number
   readonly echo: EchoState
 }

@@ -16,10 +16,7 @@ export const computeTransmitIntervalUs = ({ transmitUs, remote }: BfdSession): n
 export const computeDetectionTimeUs = ({ receiveUs, remote }: BfdSession): number | undefined =>
   remote === undefined ? undefined : remote.detectMultiplier * Math.max(receiveUs, remote.desiredMinTxUs)
 
-/**
- * Returns how long the peer waits for this node's packets before it declares the session down. Returns undefined if the session
- * has no current Control packet from the peer.
- */
+/** Returns how long the peer waits for our packets before it declares the session down. Undefined if the peer is silent. */
 export const computeRemoteDetectionTimeUs = (session: BfdSession): number | undefined =>
   session.remote === undefined ? undefined : session.settings.detectMultiplier * computeTransmitIntervalUs(session)
 

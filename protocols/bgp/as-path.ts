@@ -52,8 +52,8 @@ export function decodeAsPath(bytes: Uint8Array, fourOctet: boolean): Result<AsPa
     if (bytes.length - at < 2) return err("the AS path has one extra octet after its last segment")
     const type = types[view.getUint8(at)]
     const count = view.getUint8(at + 1)
-    if (type === undefined) return err(`unknown segment type ${view.getUint8(at)}`)
-    if (count === 0) return err("empty segment")
+    if (type === undefined) return err(`the AS path has a segment of unknown type ${view.getUint8(at)}`)
+    if (count === 0) return err("the AS path has an empty segment")
     at += 2
     if (count * width > bytes.length - at)
       return err(`an AS path segment declares ${count} AS numbers, but the attribute is too short for them`)
@@ -76,10 +76,7 @@ export function countAsPathLength(path: AsPath): number {
   return length
 }
 
-/**
- * Reconstructs the path from AS_PATH and AS4_PATH (RFC 6793 §4.2.3). Ignores an AS4_PATH that is longer than the
- * AS_PATH.
- */
+/** Reconstructs the path from AS_PATH and AS4_PATH (RFC 6793 §4.2.3). Ignores an AS4_PATH that is longer than the AS_PATH. */
 export function mergeAs4Path(path: AsPath, as4Path: AsPath): AsPath {
   let lead = countAsPathLength(path) - countAsPathLength(as4Path)
   if (lead < 0) return path

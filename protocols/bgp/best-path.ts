@@ -6,7 +6,6 @@ import type { ReceivedRoute } from "./rib-in.ts"
 /** A route and the session on which it was received. */
 export interface BestPathCandidate {
   readonly route: ReceivedRoute
-  /** Name of the peer. */
   readonly peer: string
   readonly isExternal: boolean
   readonly peerRouterId: Ip

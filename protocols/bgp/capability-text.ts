@@ -2,10 +2,7 @@ import { type BgpCapability, getCapabilityCode } from "./capability.ts"
 import { type AfiSafi, afiSafiToFamily } from "./family.ts"
 import { afi, capabilityNames } from "./iana.ts"
 
-/**
- * Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or
- * number.
- */
+/** Describes a capability, such as `multiprotocol: IPv6 unicast`. An unsupported one shows its registered name or number. */
 export function describeCapability(capability: BgpCapability): string {
   const code = getCapabilityCode(capability)
   const name = capabilityNames[code] ?? `capability ${code}`

@@ -94,7 +94,7 @@ function encodeGracefulRestart({
 /** Decodes the value of a capability. Returns an error message if its length is invalid. */
 export function decodeCapability(code: number, value: Uint8Array): BgpCapability | string {
   const view = toDataView(value)
-  const lengthError = `capability ${code} has the invalid length ${value.length}`
+  const lengthError = `capability ${code} in the OPEN message has an invalid length of ${value.length} octets`
   switch (code) {
     case capabilityCode.multiprotocol:
       return value.length === 4

@@ -1,15 +1,17 @@
 import { ipToNumber } from "../ip.ts"
 import type { BgpSession, BgpFsmState } from "./session.ts"
 
-/** Which of two connections to a peer to keep. It is `both` while that cannot be decided. */
+/** The outcome of a connection collision: which connection to keep, or `both` if it is too early to decide. */
 export type BgpCollisionResolution = "both" | "first" | "second"
 
 const unconnected: ReadonlySet<BgpFsmState> = new Set(["idle", "active"])
 
 /**
- * Decides which of two connections to a peer to keep (RFC 4271 §6.8). The peer opened `second`. An established session wins.
- * Otherwise, once both OPENs are accepted, the connection opened by the side with the higher BGP identifier wins. On a tie, the
- * higher AS number decides (RFC 6286 §2.3). If `isFirstInbound` is true, the peer also opened `first` and has abandoned it.
+ * Decides which of two connections to a peer to keep (RFC 4271 §6.8). `second` is always opened by the peer.
+ * - An established session wins.
+ * - If the peer also opened `first`, it has abandoned that connection, so `second` wins.
+ * - Once both OPENs are accepted, the side with the higher BGP Identifier keeps the connection that it opened. On a tie, the
+ *   higher AS number decides (RFC 6286 §2.3).
  */
 export function resolveBgpConnectionCollision(
   first: BgpSession,

@@ -59,8 +59,8 @@ export function decodePathAttributes(
   const seen = new Set<number>()
   for (const raw of splitAttributes(bytes, errors)) {
     if (seen.has(raw.code)) {
-      if (onceOnly.has(raw.code)) return rejectAttributeList(`attribute ${raw.code} appears twice`)
-      errors.push({ code: raw.code, treatment: "discard", reason: "appears more than once" })
+      if (onceOnly.has(raw.code)) return rejectAttributeList(`path attribute ${raw.code} appears twice`)
+      errors.push({ code: raw.code, treatment: "discard", reason: `path attribute ${raw.code} is repeated` })
       continue
     }
     seen.add(raw.code)
@@ -81,7 +81,7 @@ export function decodePathAttributes(
       errors.push({
         code: raw.code,
         treatment: "withdraw",
-        reason: `flags 0x${raw.flags.toString(16)} are invalid for this attribute`,
+        reason: `path attribute ${raw.code} has invalid flags 0x${raw.flags.toString(16)}`,
       })
     } else if (!value.ok && codec.malformed !== "reset") {
       errors.push({ code: raw.code, treatment: codec.malformed, reason: value.error })
@@ -99,7 +99,7 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
     const flags = view.getUint8(at)
     const header = (flags & EXTENDED_LENGTH_FLAG) === 0 ? 3 : 4
     if (bytes.length - at < header) {
-      errors.push({ code: 0, treatment: "withdraw", reason: `${bytes.length - at} octets left over` })
+      errors.push({ code: 0, treatment: "withdraw", reason: "the last path attribute has a truncated header" })
       return
     }
     const code = view.getUint8(at + 1)
@@ -108,7 +108,7 @@ function* splitAttributes(bytes: Uint8Array, errors: PathAttributeError[]): Gene
       errors.push({
         code,
         treatment: "withdraw",
-        reason: `the attribute's length of ${length} octets exceeds the UPDATE's path attributes field`,
+        reason: `path attribute ${code} declares ${length} octets, but fewer remain`,
       })
       return
     }
@@ -148,6 +148,6 @@ const rejectUnrecognized = (raw: Raw): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.update,
     updateErrorSubcode.unrecognizedWellKnown,
-    `well-known attribute ${raw.code} is unknown`,
+    `the UPDATE has an unrecognized well-known attribute of type ${raw.code}`,
     raw.whole.slice(),
   )

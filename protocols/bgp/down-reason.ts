@@ -23,8 +23,8 @@ export function describeBgpSessionDownReason(cause: BgpSessionDownReason): strin
     case "notification-sent":
       return `${cause.reason}; sent NOTIFICATION ${describeNotification(cause.notification)}`
     case "restarting":
-      return "closed without a NOTIFICATION, so that the peer keeps the routes (graceful restart)"
+      return "the session was closed for a graceful restart, so that the peer keeps the routes"
     case "stopped":
-      return `stopped: ${describeNotification(cause.notification)}`
+      return `this node stopped the session with ${describeNotification(cause.notification)}`
   }
 }

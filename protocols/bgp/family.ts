@@ -14,10 +14,10 @@ export const afiSafiByFamily: Readonly<Record<IpFamily, AfiSafi>> = {
 }
 
 /** Returns undefined unless the AFI and SAFI denote IPv4 or IPv6 unicast. */
-export function afiSafiToFamily(number: AfiSafi): IpFamily | undefined {
-  if (number.safi !== safi.unicast) return undefined
-  if (number.afi === afi.ipv4) return "ipv4"
-  return number.afi === afi.ipv6 ? "ipv6" : undefined
+export function afiSafiToFamily(afiSafi: AfiSafi): IpFamily | undefined {
+  if (afiSafi.safi !== safi.unicast) return undefined
+  if (afiSafi.afi === afi.ipv4) return "ipv4"
+  return afiSafi.afi === afi.ipv6 ? "ipv6" : undefined
 }
 
 export const bgpFamilies: readonly IpFamily[] = ["ipv4", "ipv6"]

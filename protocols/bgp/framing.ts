@@ -14,8 +14,8 @@ export interface BgpMessageSplitResult {
 /**
  * Splits a byte stream into messages (RFC 4271 §4.1, §6.1). An invalid header is rejected as soon as its 19 octets have arrived.
  */
-export function splitBgpMessages(rest: Uint8Array, chunk: Uint8Array): BgpMessageSplitResult {
-  const bytes = rest.length === 0 ? chunk : concatBytes([rest, chunk])
+export function splitBgpMessages(buffered: Uint8Array, chunk: Uint8Array): BgpMessageSplitResult {
+  const bytes = buffered.length === 0 ? chunk : concatBytes([buffered, chunk])
   const messages: Uint8Array[] = []
   let at = 0
   while (bytes.length - at >= bgpHeaderLength) {

@@ -43,7 +43,7 @@ export const routeRefreshSubtype = { request: 0, begin: 1, end: 2 } as const
 /** AS_TRANS, which replaces a 4-octet AS number in a 2-octet field (RFC 6793 §9). */
 export const asTrans = 23456
 
-/** NOTIFICATION error codes. The subcodes follow (RFC 4271 §4.5, RFC 6608, RFC 4486, RFC 8538, RFC 9234, RFC 9384). */
+/** The error codes of a NOTIFICATION (RFC 4271 §4.5, RFC 7313 §5). */
 export const bgpErrorCode = { header: 1, open: 2, update: 3, holdTimer: 4, fsm: 5, cease: 6, routeRefresh: 7 } as const
 
 export const headerErrorSubcode = { notSynchronized: 1, badLength: 2, badType: 3 } as const

@@ -1,7 +1,7 @@
 import { getAddressBits, type Prefix, parsePrefix, prefixContains } from "../prefix.ts"
 import { err, ok, type Result } from "../../common/result.ts"
 
-/** A filter entry that matches the prefixes inside `within` whose length is between a minimum and a maximum. */
+/** A route filter that matches the prefixes inside `within` whose length is between `from` and `to`. */
 export interface PrefixRange {
   readonly within: Prefix
   readonly from: number
@@ -23,7 +23,7 @@ export function parsePrefixRange(text: string): Result<PrefixRange, string> {
   if (suffix === "+") return ok({ within, from: within.length, to: bits })
   const [from, to] = [Number(low), Number(high)]
   if (from < within.length || to < from || to > bits) {
-    return err(`"${text}": lengths must be between ${within.length} and ${bits}, with the smaller one first`)
+    return err(`"${text}" must have prefix lengths between ${within.length} and ${bits}, with the smaller one first`)
   }
   return ok({ within, from, to })
 }

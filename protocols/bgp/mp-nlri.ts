@@ -49,12 +49,12 @@ export const decodeMultiprotocolFamily = (bytes: Uint8Array): IpFamily | undefin
 export function decodeMpReach(bytes: Uint8Array): Result<MpReachNlriAttribute, string> {
   const family = decodeMultiprotocolFamily(bytes)
   const hopLength = bytes[3]
-  if (family === undefined || hopLength === undefined) return err("the attribute is truncated")
-  // The octet behind the next hop is reserved (RFC 4760 §3).
+  if (family === undefined || hopLength === undefined) return err("the MP_REACH_NLRI attribute is truncated")
+  // Skip the reserved octet after the next hop (RFC 4760 §3).
   const start = 4 + hopLength + 1
   if (start > bytes.length) return err(`MP_REACH_NLRI is too short for its next hop of ${hopLength} octets`)
   const hops = decodeNextHop(bytes.subarray(4, 4 + hopLength), family)
-  if (hops === undefined) return err(`invalid next hop length ${hopLength} for ${family}`)
+  if (hops === undefined) return err(`a next hop of ${hopLength} octets is invalid for ${family} routes`)
   const nlri = decodeNlri(bytes.subarray(start), family)
   return nlri.ok ? ok({ family, ...hops, nlri: nlri.value }) : err(nlri.error.reason)
 }
@@ -71,7 +71,7 @@ function decodeNextHop(bytes: Uint8Array, family: IpFamily): MultiprotocolNextHo
 
 export function decodeMpUnreach(bytes: Uint8Array): Result<MpUnreachNlriAttribute, string> {
   const family = decodeMultiprotocolFamily(bytes)
-  if (family === undefined) return err("the attribute is truncated")
+  if (family === undefined) return err("the MP_UNREACH_NLRI attribute is truncated")
   const withdrawn = decodeNlri(bytes.subarray(3), family)
   return withdrawn.ok ? ok({ family, withdrawn: withdrawn.value }) : err(withdrawn.error.reason)
 }

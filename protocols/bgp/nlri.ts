@@ -7,24 +7,24 @@ import { type BgpProtocolError, type BgpErrorResult, toBgpErrorResult } from "./
 /** Returns the encoded size of a prefix: a length octet and the significant address octets (RFC 4271 §4.3). */
 export const getNlriLength = (prefix: Prefix): number => 1 + ((prefix.length + 7) >> 3)
 
-/** Writes a prefix at offset `at` and returns the next offset. The buffer must be large enough. */
-export function writeNlri(prefix: Prefix, into: Uint8Array, at: number): number {
+/** Writes a prefix at `offset` and returns the next offset. The buffer must be large enough. */
+export function writeNlri(prefix: Prefix, buffer: Uint8Array, offset: number): number {
   const octets = (prefix.length + 7) >> 3
-  into[at] = prefix.length
-  if (prefix.family === "ipv4") writeIpv4(prefix.address, octets, into, at + 1)
-  else writeIpv6(prefix.address, octets, into, at + 1)
-  return at + 1 + octets
+  buffer[offset] = prefix.length
+  if (prefix.family === "ipv4") writeIpv4(prefix.address, octets, buffer, offset + 1)
+  else writeIpv6(prefix.address, octets, buffer, offset + 1)
+  return offset + 1 + octets
 }
 
 export function encodeNlri(prefixes: readonly Prefix[]): Uint8Array {
   const bytes = new Uint8Array(prefixes.reduce((sum, prefix) => sum + getNlriLength(prefix), 0))
-  let at = 0
-  for (const prefix of prefixes) at = writeNlri(prefix, bytes, at)
+  let offset = 0
+  for (const prefix of prefixes) offset = writeNlri(prefix, bytes, offset)
   return bytes
 }
 
 /** Writes the leading octets of an IPv4 address. It avoids BigInt, because it runs for every prefix. */
-function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): void {
+function writeIpv4(address: Ip, octets: number, buffer: Uint8Array, offset: number): void {
   let octet = 0
   let index = 0
   for (let i = 0; i <= address.length && index < octets; i++) {
@@ -33,20 +33,20 @@ function writeIpv4(address: Ip, octets: number, into: Uint8Array, at: number): v
       octet = octet * 10 + digit
       continue
     }
-    into[at + index++] = octet
+    buffer[offset + index++] = octet
     octet = 0
   }
 }
 
 /** Writes the leading octets of a canonical IPv6 address. */
-function writeIpv6(address: Ip, octets: number, into: Uint8Array, at: number): void {
+function writeIpv6(address: Ip, octets: number, buffer: Uint8Array, offset: number): void {
   const [left = "", right] = address.split("::")
   const head = parseGroups(left)
   const tail = right === undefined ? [] : parseGroups(right)
-  into.fill(0, at, at + octets)
+  buffer.fill(0, offset, offset + octets)
   const put = (group: number, index: number): void => {
-    if (index * 2 < octets) into[at + index * 2] = group >> 8
-    if (index * 2 + 1 < octets) into[at + index * 2 + 1] = group & 0xff
+    if (index * 2 < octets) buffer[offset + index * 2] = group >> 8
+    if (index * 2 + 1 < octets) buffer[offset + index * 2 + 1] = group & 0xff
   }
   for (const [index, group] of head.entries()) put(group, index)
   for (const [index, group] of tail.entries()) put(group, 8 - tail.length + index)
@@ -104,7 +104,7 @@ export function decodeNlri(bytes: Uint8Array, family: IpFamily): Result<readonly
   while (at < bytes.length) {
     const length = bytes[at] ?? 0
     const octets = (length + 7) >> 3
-    if (length > bits) return rejectNlri(`prefix length ${length} is longer than ${bits}`)
+    if (length > bits) return rejectNlri(`prefix length ${length} exceeds the maximum of ${bits}`)
     if (at + 1 + octets > bytes.length)
       return rejectNlri(`a prefix in the UPDATE needs ${octets} octets, but fewer remain`)
     prefixes.push(readPrefix(bytes, at + 1, length, family))

@@ -61,10 +61,7 @@ export const wrapInHardResetNotification = ({ code, subcode, data }: BgpNotifica
 const carriesText = (subcode: number): boolean =>
   subcode === ceaseSubcode.administrativeShutdown || subcode === ceaseSubcode.administrativeReset
 
-/**
- * Describes a NOTIFICATION, such as `Cease/Administrative Shutdown ("maintenance")`. Unknown codes are shown as
- * numbers.
- */
+/** Describes a NOTIFICATION, such as `Cease/Administrative Shutdown ("maintenance")`. Unknown codes are shown as numbers. */
 export function describeNotification({ code, subcode, data }: Omit<BgpNotification, "kind">): string {
   const known = bgpNotificationCodeNames[code]
   if (known === undefined) return `unknown error code ${code}, subcode ${subcode}`

@@ -10,7 +10,7 @@ import { concatBytes, encodeUint16, toDataView } from "./writer.ts"
 export interface BgpOpenMessage {
   readonly kind: "open"
   readonly version: number
-  /** The 2-octet My Autonomous System field, which is AS_TRANS for a larger number. `getOpenAsn` returns the real one. */
+  /** The 2-octet My Autonomous System field. It holds AS_TRANS if the AS number needs 4 octets. */
   readonly myAs: number
   readonly holdSeconds: number
   readonly identifier: Ip
@@ -137,7 +137,7 @@ const rejectLength = (length: number): BgpErrorResult =>
   toBgpErrorResult(
     bgpErrorCode.header,
     headerErrorSubcode.badLength,
-    `OPEN has the invalid length ${length}`,
+    `the OPEN message has an invalid length of ${length} octets`,
     encodeUint16(length),
   )
 
@@ -148,19 +148,19 @@ function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], Bg
   const declared = isExtended ? toDataView(body).getUint16(11) : (body[9] ?? 0)
   const parameters = body.subarray(start)
   if (declared !== parameters.length) {
-    return rejectParameter(`optional parameters length is ${declared}, but ${parameters.length} octets follow`)
+    return rejectParameter(`the OPEN declares ${declared} octets of parameters, but has ${parameters.length}`)
   }
   const header = isExtended ? 3 : 2
   const capabilities: BgpCapability[] = []
   let at = 0
   while (at < parameters.length) {
-    if (parameters.length - at < header) return rejectParameter("optional parameter without a length")
+    if (parameters.length - at < header) return rejectParameter("a parameter of the OPEN message has no length")
     const type = parameters[at] ?? 0
     const length = isExtended ? toDataView(parameters).getUint16(at + 1) : (parameters[at + 1] ?? 0)
     const value = parameters.subarray(at + header, at + header + length)
     if (value.length < length) return rejectParameter(`optional parameter ${type} of the OPEN message is truncated`)
     if (type !== capabilitiesParameter) {
-      const reason = `unknown optional parameter ${type}`
+      const reason = `the OPEN message has an optional parameter of unknown type ${type}`
       return toBgpErrorResult(bgpErrorCode.open, openErrorSubcode.unsupportedParameter, reason)
     }
     const problem = decodeCapabilities(value, capabilities)
@@ -173,17 +173,17 @@ function decodeParameters(body: Uint8Array): Result<readonly BgpCapability[], Bg
 /** Builds the error for a malformed optional parameter in an OPEN message. Its subcode is 0 (RFC 4271 §6.2). */
 const rejectParameter = (reason: string): BgpErrorResult => toBgpErrorResult(bgpErrorCode.open, 0, reason)
 
-function decodeCapabilities(bytes: Uint8Array, into: BgpCapability[]): string | undefined {
+function decodeCapabilities(bytes: Uint8Array, capabilities: BgpCapability[]): string | undefined {
   let at = 0
   while (at < bytes.length) {
     const code = bytes[at] ?? 0
     const length = bytes[at + 1]
-    if (length === undefined) return `capability ${code} without a length`
+    if (length === undefined) return `capability ${code} in the OPEN message has no length`
     const value = bytes.subarray(at + 2, at + 2 + length)
-    if (value.length < length) return `capability ${code} runs past the end of its parameter`
+    if (value.length < length) return `capability ${code} in the OPEN message is truncated`
     const capability = decodeCapability(code, value)
     if (typeof capability === "string") return capability
-    into.push(capability)
+    capabilities.push(capability)
     at += 2 + length
   }
   return undefined

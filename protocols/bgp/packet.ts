@@ -114,7 +114,7 @@ export function decode(
         return toBgpErrorResult(
           bgpErrorCode.routeRefresh,
           1,
-          `ROUTE-REFRESH has the invalid length ${bytes.length}`,
+          `the ROUTE-REFRESH message has an invalid length of ${bytes.length} octets`,
           bytes.slice(),
         )
       return ok({
@@ -133,15 +133,16 @@ export function decode(
   }
 }
 
-/**
- * Validates a header and returns the message length (RFC 4271 §6.1). Always accepts extended lengths, because we
- * advertise them (RFC 8654 §4).
- */
+/** Validates a header and returns the message length (RFC 4271 §6.1). Extended lengths are accepted (RFC 8654 §4). */
 export function validateBgpHeader(bytes: Uint8Array): Result<number, BgpProtocolError> {
   if (bytes.length < bgpHeaderLength) return rejectLength(bytes.length)
   for (let i = 0; i < 16; i++) {
     if (bytes[i] !== 0xff)
-      return toBgpErrorResult(bgpErrorCode.header, headerErrorSubcode.notSynchronized, "marker is not all ones")
+      return toBgpErrorResult(
+        bgpErrorCode.header,
+        headerErrorSubcode.notSynchronized,
+        "the BGP header has an invalid marker",
+      )
   }
   const length = toDataView(bytes).getUint16(16)
   const type = bytes[18]

@@ -1,4 +1,3 @@
-/** A route group, reduced to its prefixes. `diffRouteGroups` needs no other field. */
 interface Group {
   readonly prefixes: readonly string[]
 }

@@ -115,7 +115,7 @@ function diffFromBaseline(
   sent: SentRoutes,
   context: OutgoingUpdateParameters,
 ): AdjRibOutDiff | undefined {
-  // If fewer than half of the previous prefixes remain, it is cheaper to compare all routes than to process each change.
+  // If the number of prefixes has fallen by more than half, comparing all routes is cheaper than processing each change.
   if (2 * countPrefixes(groups) < wanted) return undefined
   const change = diffRouteGroups(before, groups, toAttributeKey)
   if (change === undefined) return undefined
@@ -123,8 +123,7 @@ function diffFromBaseline(
   for (const prefix of change.removed) touch(prefix)
   for (const { prefixes } of change.added) {
     for (const prefix of prefixes) {
-      // The prefix is in two route groups, so their communities must be merged. Fall back to comparing all routes, which does
-      // that.
+      // The prefix is in two route groups. Only the full comparison can merge their communities, so fall back to it.
       if (sent.has(prefix) && !change.removed.has(prefix)) return undefined
       touch(prefix)
     }
@@ -155,7 +154,7 @@ function diffAllRoutes(
     const prefix = parseCanonicalPrefix(text)
     const group =
       prefix === undefined
-        ? { reason: `"${text}" is not a canonical prefix` }
+        ? { reason: `"${text}" is not a prefix in canonical CIDR notation` }
         : getOrCreateGroup(byKeyed, keyed, prefix, context)
     if ("prefixes" in group && prefix !== undefined) group.prefixes.push(prefix)
     else if (!("prefixes" in group)) omitted.set(text, group)
@@ -313,8 +312,8 @@ function createGroup(route: Keyed, family: IpFamily, context: OutgoingUpdatePara
 }
 
 /**
- * Builds the path attributes (RFC 4271 §5.1). iBGP gets an empty AS_PATH and always a LOCAL_PREF, even 0. eBGP gets our AS number
- * and no LOCAL_PREF. For a peer without 4-octet support, a large number goes into AS4_PATH (RFC 6793 §4.2.2).
+ * Builds the path attributes (RFC 4271 §5.1). An iBGP peer gets an empty AS_PATH and a LOCAL_PREF. An eBGP peer gets our AS
+ * number in AS_PATH. If that number needs 4 octets and the peer supports only 2, AS4_PATH is added (RFC 6793 §4.2.2).
  */
 function buildPathAttributes(
   { localPref, med, prepend = 0 }: OutAttributes,

@@ -29,8 +29,5 @@ export function groupSentAndPendingRoutes(
   return [...byKey.values()]
 }
 
-/**
- * A placeholder for the path attributes with which a route was sent. It is stored after a ROUTE-REFRESH. It differs from all real
- * attributes, so the route appears changed and is sent again.
- */
+/** Replaces the recorded attributes of a sent route after a ROUTE-REFRESH, so that the route looks changed and is resent. */
 export const routeNeedsResendMarker = "?"

@@ -53,7 +53,7 @@ export interface BgpSessionConfig {
   readonly offer?: ConfiguredBgpCapabilities
   /** If set, the session waits in `active` for the peer to connect (RFC 4271 §8.1.1, PassiveTcpEstablishment). */
   readonly passive?: true
-  /** Reconnect backoff: immediate at first, then `firstMs`, doubling up to `maxMs`, minus jitter. */
+  /** The reconnect back-off. The first retry is immediate. The delay then doubles from `firstMs` to `maxMs`, minus jitter. */
   readonly retry: { readonly firstMs: number; readonly maxMs: number }
 }
 
@@ -71,10 +71,7 @@ export interface BgpSession {
   readonly state: BgpFsmState
   /** False while the session is administratively stopped. */
   readonly isStarted: boolean
-  /**
-   * The number of failed or lost connections since the session last stayed established for `bgpUptimeToResetBackoffMs`
-   * (ConnectRetryCounter).
-   */
+  /** The ConnectRetryCounter: the number of failed or lost connections since the session was last stable. */
   readonly failures: number
   /** True if the session was established before. The Restart State bit is then clear (RFC 4724 §3). */
   readonly wasEstablished: boolean
@@ -186,14 +183,11 @@ const rejectUnexpected = (session: BgpSession, event: BgpFsmEvent, random: numbe
     random,
   )
 
-/**
- * Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). A possible cause is that only one side has enabled TTL
- * security (RFC 5082).
- */
+/** Handles a hold timer expiry during the OPEN exchange (RFC 4271 §6.5). `missing` says which message did not arrive. */
 const onOpenTimeout =
   (missing: string): Cell<"hold-timer"> =>
   (session, _event, random) => {
-    const reason = `${missing} (possible cause: TTL security on one side only)`
+    const reason = `${missing} (TTL security may be enabled on only one side)`
     return notifyAndClose(session, createNotification(bgpErrorCode.holdTimer, 0), reason, random)
   }
 
@@ -287,7 +281,7 @@ const table: Table = {
   },
   "open-confirm": {
     ...connected,
-    "hold-timer": onOpenTimeout("peer sent an OPEN but did not confirm ours"),
+    "hold-timer": onOpenTimeout("peer sent an OPEN but no KEEPALIVE"),
     "keepalive-timer": onKeepaliveTimer,
     "stable-timer": ignore,
     open: rejectUnexpected,
@@ -350,7 +344,7 @@ function onTcpOpened(
   const { myASN, holdSeconds, routerId, fallbackId } = session.config
   const identifier = routerId ?? interfaceIdentifier ?? (getIpFamily(local) === "ipv4" ? local : fallbackId)
   if (identifier === undefined) {
-    const error = "there is no IPv4 address for the BGP identifier, and no router id is configured"
+    const error = "no router ID is configured, and there is no IPv4 address to use instead"
     return closeAndRetry(session, "active", { kind: "connect-failed", error }, random)
   }
   const next: BgpSession = { ...session, state: "open-sent", identifier }
@@ -394,8 +388,8 @@ const restartTimers = (session: BgpSession, random: number): readonly BgpFsmEffe
 const wasEverEstablished = ({ wasEstablished, state }: BgpSession): boolean => wasEstablished || state === "established"
 
 /**
- * Returns true if a Cease NOTIFICATION must be wrapped in a Hard Reset, so that the peer removes our routes despite graceful
- * restart (RFC 8538 §3, §4). After a configuration change, the peer should keep the routes.
+ * Returns true if a NOTIFICATION must be sent as a Hard Reset, which makes the peer remove our routes despite graceful restart
+ * (RFC 8538 §3, §4). This applies to every Cease except Other Configuration Change.
  */
 const needsHardReset = ({ negotiated }: BgpSession, { code, subcode }: BgpNotification): boolean =>
   negotiated?.gracefulRestart?.notifications === true &&

@@ -119,5 +119,5 @@ function findMissingAttributes(
   ]
   return mandatory
     .filter(({ code, isPresent }) => !isPresent && !errors.some((known) => known.code === code))
-    .map(({ code }) => ({ code, treatment: "withdraw", reason: "mandatory attribute is missing" }))
+    .map(({ code }) => ({ code, treatment: "withdraw", reason: `mandatory path attribute ${code} is missing` }))
 }

@@ -23,10 +23,7 @@ export interface EthernetFrame {
 /** A decoding error for input that is too short. Lengths are in bytes. */
 export type TruncatedInputError = { readonly kind: "truncated"; readonly need: number; readonly actual: number }
 
-/**
- * Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN
- * interfaces.
- */
+/** Decodes an Ethernet II header. Never throws. VLAN tags are not parsed, because the kernel strips them on VLAN interfaces. */
 export function decodeEthernetFrame(bytes: Uint8Array): Result<EthernetFrame, TruncatedInputError> {
   if (bytes.length < ethernetHeaderLength)
     return err({ kind: "truncated", need: ethernetHeaderLength, actual: bytes.length })

@@ -74,8 +74,8 @@ export interface FrrBfdProfile {
  * Returns the ID of a BGP neighbor. The names of its route maps and prefix lists start with this ID. Users refer to those names
  * in the `bgpextras` ConfigMap.
  */
-export const formatFrrNeighborId = (at: string, vrf: string | undefined): string =>
-  vrf === undefined ? at : `${at}-${vrf}`
+export const formatFrrNeighborId = (addressOrInterface: string, vrf: string | undefined): string =>
+  vrf === undefined ? addressOrInterface : `${addressOrInterface}-${vrf}`
 
 /** Returns the address families that are activated for a neighbor. */
 export const listFrrNeighborIpFamilies = ({
@@ -91,8 +91,8 @@ export const listFrrNeighborIpFamilies = ({
 export const getPrefixFamily = (prefix: string): IpFamily => (prefix.includes(":") ? "ipv6" : "ipv4")
 
 /** Sorts by a string key in code unit order, to match MetalLB's output. */
-export const sortByKey = <T>(all: Iterable<T>, getKey: (item: T) => string): readonly T[] =>
-  [...all]
+export const sortByKey = <T>(items: Iterable<T>, getKey: (item: T) => string): readonly T[] =>
+  [...items]
     .map((item) => [getKey(item), item] as const)
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
     .map(([, item]) => item)

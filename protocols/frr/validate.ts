@@ -16,9 +16,9 @@ export function validateFrrNeighbor(
   const words = { interface: at, vrf, bfdProfile }
   for (const [field, text] of Object.entries(words))
     if (text !== undefined && !isWord(text))
-      return `${field} ${JSON.stringify(text)}: FRR accepts only ${allowedCharacters}`
+      return `FRR requires ${field} ${JSON.stringify(text)} to be ${allowedCharacters}`
   if (password === undefined || (isWord(password) && password.length <= maxPasswordLength)) return undefined
-  return `password: FRR accepts only ${allowedCharacters}, at most ${maxPasswordLength} characters`
+  return `FRR requires the password to be at most ${maxPasswordLength} characters of ${allowedCharacters}`
 }
 
 const allowedCharacters = "printable ASCII without spaces"

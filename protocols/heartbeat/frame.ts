@@ -75,17 +75,16 @@ export function countHeartbeatsPerFrame(messages: readonly Heartbeat[]): number 
 }
 
 /**
- * Encodes heartbeats of one sender as an Ethernet frame to the MAC `to`, or as a broadcast. Pass at most
- * `countHeartbeatsPerFrame` messages. The frame has one HMAC tag per key, so that during a key rotation one shared key is
- * enough for a receiver.
+ * Encodes one sender's heartbeats as an Ethernet frame. Without `destinationMac`, the frame is a broadcast.
+ * Pass at most `countHeartbeatsPerFrame` messages. The frame is signed with every key, so a receiver needs only one of them.
  */
 export function encodeHeartbeats(
   messages: readonly Heartbeat[],
-  to: string | undefined,
+  destinationMac: string | undefined,
   keys: HeartbeatKeys,
 ): Uint8Array {
   const { from = "", mac = "" } = messages[0] ?? {}
-  scratch.write(`${to ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
+  scratch.write(`${destinationMac ?? "ff:ff:ff:ff:ff:ff"}${mac}`.replaceAll(":", ""), "hex")
   scratch.writeUInt16BE(etherTypes.heartbeat, 12)
   const body = scratchBody
   let length = fixedBytes

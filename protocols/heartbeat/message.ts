@@ -1,9 +1,6 @@
 import type { Ip } from "../ip.ts"
 
-/**
- * The kinds of heartbeat messages. On the wire, a kind is its index in this list. `nodeFailureCauses` and `serviceIpClaimStrengths`
- * are encoded in the same way.
- */
+/** The kinds of heartbeat messages. The values of this list and the next two are encoded as their index. */
 export const heartbeatKinds = ["hello", "ping", "ack", "alert"] as const
 export const nodeFailureCauses = [
   "process-dead",
@@ -29,27 +26,18 @@ export interface Heartbeat {
   readonly mac: string
   /** The recipient's node name. Empty in a hello or an alert. */
   readonly to: string
-  /**
-   * A number that distinguishes one start of the pinging speaker from the next. An ack repeats this number and the timestamp
-   * `sentMs`, which together identify the ping that it answers.
-   */
+  /** Identifies the run of the speaker that sent the ping. An ack repeats the `session` and `sentMs` of its ping. */
   readonly session: number
   readonly sentMs: number
-  /**
-   * Set in an ack. This one-byte counter changes each time the sender declares the recipient's node down, and is 0 before the
-   * first time.
-   */
+  /** Set in an ack. A one-byte counter, initially 0, that changes each time the sender declares the recipient down. */
   readonly downCount: number
-  /** The nodes that do not answer the sender's pings. An ack lists only nodes that the acknowledged ping asked about. */
+  /** The nodes that do not answer the sender's pings. An ack lists only nodes that were also listed in the ping. */
   readonly suspects: readonly HeartbeatSuspectedNode[]
   /**
    * Service addresses, each with whether the sender announces it. An ack lists the same addresses as the ping that it answers.
    */
   readonly addresses: readonly HeartbeatServiceIpClaim[]
-  /**
-   * Set in an ack: one of the Service addresses that the sender announces. The recipient uses it to test whether the sender
-   * answers ARP or NDP requests.
-   */
+  /** Set in an ack. A Service address that the sender announces, so that the recipient can test it with ARP or NDP. */
   readonly sample: Ip | undefined
 }
 
@@ -58,7 +46,7 @@ export interface HeartbeatSuspectedNode {
   readonly name: string
   /** The reason why the sender considers this node down. It is set only in an `ack` heartbeat. */
   readonly cause?: NodeFailureCause
-  /** Set in an ack if the sender has already declared the node `name` down. If it is absent, the sender only suspects that. */
+  /** Set in an ack if the sender has already declared this node down. Otherwise the node is only suspected. */
   readonly isConfirmed?: true
 }
 

@@ -107,8 +107,8 @@ const deriveDigestKey = (secret: Uint8Array): Uint8Array =>
   Uint8Array.from(createHash("sha256").update(secret).digest())
 
 /**
- * Derives the key of MetalLB before v0.16: the secret's raw bytes followed by the SHA-256 of empty input, truncated to
- * 32 bytes (16 before v0.14.0). A trailing newline is part of the secret.
+ * Derives the gossip key as MetalLB did before v0.16. It appends the SHA-256 hash of empty input to the secret, and keeps the
+ * first 32 bytes (16 before v0.14.0). A trailing newline counts as part of the secret.
  */
 export function deriveLegacyGossipKey(secret: Uint8Array, keyBytes: 16 | 32 = 32): Uint8Array {
   const hashOfNothing = createHash("sha256").digest()

@@ -55,7 +55,7 @@ export function lzwCompress(plain: Uint8Array): Uint8Array {
 }
 
 /** Decompresses at most `limit` bytes, and ignores data after the end code. Never throws. */
-export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Array, LzwError> {
+export function lzwDecompress(compressed: Uint8Array, limit: number): Result<Uint8Array, LzwError> {
   const prefixes = new Uint16Array(1 << MAX_WIDTH)
   const suffixes = new Uint8Array(1 << MAX_WIDTH)
   const expansion = new Uint8Array(1 << MAX_WIDTH)
@@ -70,7 +70,7 @@ export function lzwDecompress(packed: Uint8Array, limit: number): Result<Uint8Ar
 
   for (;;) {
     while (pendingBits < width) {
-      const byte = packed[at++]
+      const byte = compressed[at++]
       if (byte === undefined) return err({ kind: "lzw-truncated" })
       pending |= byte << pendingBits
       pendingBits += 8

@@ -206,9 +206,7 @@ export function encodeGossipTcpMessage(message: GossipTcpMessage): Uint8Array {
   return writer.finish()
 }
 
-/**
- * The saved position in a partly decoded push/pull message (a full member list). Decoding resumes there when more bytes arrive.
- */
+/** How much of a push/pull message (a full member list) has been decoded. Decoding resumes there when more bytes arrive. */
 export interface GossipPushPullDecodeProgress {
   header?: DecodedMsgpackStruct<typeof pushPullHeaderFields> | undefined
   readonly nodes: PushPullMemberEntry[]
@@ -222,7 +220,7 @@ export const createPushPullDecodeProgress = (): GossipPushPullDecodeProgress => 
  */
 export function decodeGossipTcpMessage(
   bytes: Uint8Array,
-  max: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
+  limits: GossipStreamLimits = computeGossipStreamLimits(maxGossipMembers),
   progress: GossipPushPullDecodeProgress = createPushPullDecodeProgress(),
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const type = bytes[0]
@@ -237,10 +235,10 @@ export function decodeGossipTcpMessage(
     case memberlistMessageType.error:
       return toResult(reader, { kind: "error", ...rows.error.body.read(reader) })
     case memberlistMessageType.pushPull:
-      return readPushPull(bytes, max, progress)
+      return readPushPull(bytes, limits, progress)
     case memberlistMessageType.user: {
       const { userMsgLen } = userHeader.read(reader)
-      if (userMsgLen > max.bytes) return err(toTooLongError(userMsgLen, max))
+      if (userMsgLen > limits.bytes) return err(toTooLongError(userMsgLen, limits))
       return toResult(reader, { kind: "user", payload: reader.take(userMsgLen) })
     }
     default:
@@ -250,14 +248,14 @@ export function decodeGossipTcpMessage(
 
 function readPushPull(
   bytes: Uint8Array,
-  max: GossipStreamLimits,
+  limits: GossipStreamLimits,
   progress: GossipPushPullDecodeProgress,
 ): Result<GossipTcpMessage, GossipMessageDecodeError> {
   const reader = new MsgpackReader(bytes, progress.offset)
   const header = (progress.header ??= advanceProgress(reader, progress, pushPullHeader.read(reader)))
   if (!header) return err(reader.error ?? { kind: "empty" })
-  if (header.nodes > max.nodes) return err({ kind: "too-many-nodes", actual: header.nodes })
-  if (header.userStateLen > max.bytes) return err(toTooLongError(header.userStateLen, max))
+  if (header.nodes > limits.nodes) return err({ kind: "too-many-nodes", actual: header.nodes })
+  if (header.userStateLen > limits.bytes) return err(toTooLongError(header.userStateLen, limits))
   const { nodes } = progress
   while (nodes.length < header.nodes) {
     const node = advanceProgress(reader, progress, pushPullNode.read(reader))
@@ -267,10 +265,7 @@ function readPushPull(
   return toResult(reader, { kind: "push-pull", join: header.join, nodes, userState: reader.take(header.userStateLen) })
 }
 
-/**
- * Call this after decoding `value`. It saves the reader's position in `progress`, so that decoding can resume there, and returns
- * `value`. If the reader has failed, it saves nothing and returns undefined.
- */
+/** Saves the reader's position in `progress` and returns `value`. If the reader has failed, only returns undefined. */
 function advanceProgress<T>(reader: MsgpackReader, progress: GossipPushPullDecodeProgress, value: T): T | undefined {
   if (reader.error) return undefined
   progress.offset = reader.offset

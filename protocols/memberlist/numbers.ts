@@ -58,8 +58,8 @@ export interface GossipStreamLimits {
 }
 
 /**
- * Returns the size limits of a gossip message over TCP, for a cluster with `knownNodes` members. Each member takes 85 to 850
- * bytes, and up to 50% more when compressed. The limits leave room for members that this node does not know yet.
+ * Returns the size limits of a gossip message over TCP, with room for more members than `knownNodes`. A member takes 85 to 850
+ * bytes, and compression can make that up to 50% larger.
  */
 export const computeGossipStreamLimits = (knownNodes: number): GossipStreamLimits => ({
   bytes: Math.min(memberlistLimits.streamBytes, (128 << 10) + (knownNodes << 11)),

@@ -99,11 +99,11 @@ const errorReplies: Partial<Record<GossipStreamDecodeError["kind"], string>> = {
 }
 
 /**
- * Limits the CPU time that a sender can consume: at most this many bytes are parsed per received byte. Bytes are parsed
- * repeatedly, because an incomplete member entry is parsed again with each new chunk. Normal senders stay within a factor of two.
+ * The maximum ratio of parsed to received bytes, which limits the CPU time that a sender can consume. An incomplete member entry
+ * is parsed again with each new chunk. For normal senders, the ratio is at most two.
  */
 const maxReparseFactor = 4
-/** The number of bytes that may always be parsed again, in addition to `maxReparseFactor` times the received bytes. */
+/** The number of bytes that may be parsed beyond the limit that `maxReparseFactor` sets. */
 const reparseAllowanceBytes = 64 << 10
 /** The room for the label and encryption headers, in bytes. It is added to the size limit of a gossip message over TCP. */
 const headerBytes = 1024
@@ -190,7 +190,7 @@ export class GossipStreamDecoder {
     if (keys.length > 0 && !acceptsPlaintext) return err({ kind: "not-encrypted" })
     const message = this.#inflate(body)
     if (message.ok || message.error.kind !== "truncated") return message
-    // `need` is the message's minimum length. The buffer also holds the label header before the message, so add its length.
+    // Wait until the buffer holds the label header and the minimum length of the message.
     this.#need = header.value + message.error.need
     return undefined
   }

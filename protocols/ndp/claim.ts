@@ -47,8 +47,8 @@ export function decodeNdpIpMacBinding(bytes: Uint8Array): Result<IpMacBinding, N
 }
 
 /**
- * Encodes a Neighbor Solicitation (RFC 4861 §4.3) to the solicited-node group, or unicast to `to` (§7.3.3). `senderIp`
- * is `::` for duplicate address detection (RFC 4862 §5.4.2).
+ * Encodes a Neighbor Solicitation (RFC 4861 §4.3). It is sent to the MAC `to` if that is set (§7.3.3), and otherwise to the
+ * solicited-node multicast group. For duplicate address detection, `senderIp` is `::` (RFC 4862 §5.4.2).
  */
 export function buildNeighborSolicitationFrame(request: {
   readonly mac: Uint8Array

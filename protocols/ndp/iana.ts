@@ -1,4 +1,4 @@
-/** ICMPv6 types and Neighbor Discovery options, https://www.iana.org/assignments/icmpv6-parameters */
+/** The ICMPv6 types of Neighbor Discovery messages (https://www.iana.org/assignments/icmpv6-parameters). */
 export const ndpMessageTypes = {
   routerAdvertisement: 134,
   neighborSolicitation: 135,

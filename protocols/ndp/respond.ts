@@ -32,9 +32,9 @@ export type NdpReplyDecision =
   | ({ readonly decision: "drop" } & NdpDropReason)
 
 /**
- * Decides whether the interface with this MAC replies to a Neighbor Solicitation, and builds the reply (RFC 4861
- * §7.2.3, §7.2.4). Duplicate address detection is answered too. The source is the Service address, so that Neighbor
- * Unreachability Detection always sees the same peer. Never throws.
+ * Decides whether to answer a Neighbor Solicitation, and builds the reply (RFC 4861 §7.2.3, §7.2.4). Never throws.
+ * Duplicate address detection is answered too. The reply is sent from the Service address, so that Neighbor Unreachability
+ * Detection always sees the same sender.
  */
 export function respondToNdp(
   request: Uint8Array,

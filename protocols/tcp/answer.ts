@@ -90,17 +90,14 @@ function decodePacket(bytes: Uint8Array): Result<Packet, PortProbeDecodeError> {
 
 const readIp = (bytes: Uint8Array, at: number, length: 4 | 16): Ip => ipFromBytes(bytes.subarray(at, at + length)) as Ip
 
-/** The descriptions of those ICMP errors that callers need to recognize. */
+/** The descriptions of ICMP errors that other modules compare against. */
 export const icmpErrorTexts = {
   noRoute: "no route to the network",
   portClosed: "the port is closed",
   prohibited: "forbidden by a firewall",
 } as const
 
-/**
- * Descriptions of ICMP errors by type, then by code (https://www.iana.org/assignments/icmp-parameters and
- * icmpv6-parameters).
- */
+/** Descriptions of ICMP errors by type, then by code (https://www.iana.org/assignments/icmp-parameters and icmpv6-parameters). */
 type Reasons = Readonly<Record<number, { readonly other: string; readonly [code: number]: string }>>
 const reasonsIpv4: Reasons = {
   3: {

@@ -328,7 +328,7 @@ test("above the prefix limit with shutdown, the session ends with Cease/Maximum 
   await setUp(t, bird)
   const speaker = startOnNode(t)
   speaker.want(peer("r1", links[0], 64513, { maximum: 15, beyondMaximum: "shutdown" }))
-  const want = "the peer exceeded the import limit of 15 routes; the session stays down until its settings change"
+  const want = "the peer exceeded the import limit of 15 routes, so the session stays down until its settings change"
   await until("ended", () => speaker.session("r1")?.lastError === want)
   t.is(speaker.session("r1")?.state, "idle")
   t.is(speaker.session("r1")?.lastNotification?.text, "Cease/Maximum Number of Prefixes Reached")

@@ -221,8 +221,7 @@ test("without kernel support for TCP-AO, the session stays Idle and names the re
   const authentication = { key: "geheim", algorithm: "hmac-sha-1-96", sendId: 1, receiveId: 1 } as const
   const { passive: _, listenPort: _port, ...session } = passive("router", "100.127.0.1", 1, { authentication }).session
   speaker.want({ name: "router", session, routes })
-  const want =
-    "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO"
+  const want = "this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO"
   await until("the report", () => speaker.session("router")?.lastError === want)
   t.is(speaker.session("router")?.state, "idle")
   t.notRegex(JSON.stringify([speaker.reports, speaker.lines]), /geheim/)

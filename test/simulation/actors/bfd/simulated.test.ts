@@ -152,7 +152,7 @@ test("invalid settings are reported, and the session comes up after they are fix
   const { sim, a, b } = await pair(6)
   a.want(to("10.0.0.2", { transmitInterval: 5 }))
   await sim.runUntil(() => b.session()?.state === "down", { withinMs: 1_000 })
-  t.regex(a.session()?.diagnostic ?? "", /transmitInterval 5 /)
+  t.regex(a.session()?.diagnostic ?? "", /transmitInterval .* but is 5$/)
   a.want(to("10.0.0.2"))
   await sim.runUntil(() => a.session()?.state === "up" && b.session()?.state === "up", { withinMs: 10_000 })
 })

@@ -119,10 +119,10 @@ test("an empty profile means FRR's defaults", (t) => {
 const invalidCases: readonly (readonly [desired: Partial<DesiredBfdSession>, error: RegExp])[] = [
   [{ peer: "router" }, /"router" is not an IP address/],
   [{ peer: "fe80::1" }, /link-local BFD peer fe80::1 needs an interface/],
-  [{ local: "2001:db8::1" }, /local address "2001:db8::1" .* is not an address in the family/],
-  [{ profile: { transmitInterval: 9 } }, /transmitInterval 9 .* between 10 and 60000/],
-  [{ profile: { detectMultiplier: 1 } }, /detectMultiplier 1 .* between 2 and 255/],
-  [{ profile: { minimumTtl: 255 } }, /minimumTtl 255 .* between 1 and 254/],
+  [{ local: "2001:db8::1" }, /local address "2001:db8::1" must be an IP address of the same family/],
+  [{ profile: { transmitInterval: 9 } }, /transmitInterval must be between 10 and 60000, but is 9/],
+  [{ profile: { detectMultiplier: 1 } }, /detectMultiplier must be between 2 and 255, but is 1/],
+  [{ profile: { minimumTtl: 255 } }, /minimumTtl must be between 1 and 254, but is 255/],
 ]
 for (const [desired, error] of invalidCases) {
   test(`invalid settings are rejected: ${JSON.stringify(desired)}`, (t) => {

@@ -259,7 +259,7 @@ test.serial("bytes that are not BGP get the matching NOTIFICATION", async (t) =>
   await until("answer", () => notifications(fake.connections[0]?.messages ?? []).length === 1)
   t.deepEqual(notifications(fake.connections[0]?.messages ?? []), ["Message Header Error/Connection Not Synchronized"])
   await until("report", () => speaker.session("a")?.lastError !== undefined)
-  t.regex(speaker.session("a")?.lastError ?? "", /^marker is not all ones; sent NOTIFICATION /)
+  t.regex(speaker.session("a")?.lastError ?? "", /^the BGP header has an invalid marker; sent NOTIFICATION /)
   await speaker.system.stop()
   fake.close()
 })

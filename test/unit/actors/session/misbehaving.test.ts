@@ -101,7 +101,8 @@ const misbehaviors: readonly Misbehavior[] = [
   {
     title: "a protocol other than BGP",
     answer: raw("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n"),
-    expectedError: /^marker is not all ones; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
+    expectedError:
+      /^the BGP header has an invalid marker; sent NOTIFICATION Message Header Error\/Connection Not Synchronized$/,
   },
   {
     title: "an UPDATE with wrong lengths",

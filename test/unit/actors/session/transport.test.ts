@@ -58,14 +58,14 @@ for (const [more, network, text] of [
   [
     { sourceAddress: "2001:db8::2" },
     able,
-    'source address "2001:db8::2" is not in the address family of peer 192.0.2.1',
+    'source address "2001:db8::2" must be in the same address family as peer 192.0.2.1',
   ],
   [
     { address: "eth0", interface: "eth0", sourceAddress: "192.0.2.2" },
     able,
-    'source address "192.0.2.2" is not in the address family of peer eth0',
+    'source address "192.0.2.2" must be in the same address family as peer eth0',
   ],
-  [{ routerId: "2001:db8::1" }, able, 'router id "2001:db8::1" is not an IPv4 address'],
+  [{ routerId: "2001:db8::1" }, able, 'router ID "2001:db8::1" is not an IPv4 address'],
   [
     { password: "hunter2" },
     unable,
@@ -77,24 +77,20 @@ for (const [more, network, text] of [
   [
     { vrf: "red" },
     unable,
-    "an interface, a VRF or TTL security is configured, but this host does not support the TCP socket options",
+    "this host lacks the TCP socket options needed for the peer's interface, VRF or TTL security",
   ],
   [
     { authentication: key },
     unable,
-    "a TCP-AO key (RFC 5925) is configured, but this kernel has no TCP-AO: it needs Linux 6.7 or later with CONFIG_TCP_AO",
+    "this kernel does not support TCP-AO, which requires Linux 6.7 or later with CONFIG_TCP_AO",
   ],
-  [
-    { authentication: key, password: "hunter2" },
-    able,
-    "a TCP MD5 password (RFC 2385) and a TCP-AO key (RFC 5925) are configured: use only one of them",
-  ],
+  [{ authentication: key, password: "hunter2" }, able, "a TCP MD5 password and a TCP-AO key cannot both be configured"],
   [
     { authentication: { ...key, key: "hunter2".repeat(12) } },
     { ...able, supportsTcpAo: true },
     "the TCP-AO key exceeds Linux's limit of 80 octets",
   ],
-  [{ passive: true }, able, "a passive session needs a listen port"],
+  [{ passive: true }, able, "a passive BGP session requires a port to listen on"],
   [
     { address: "eth0", interface: "eth0", listenPort: 179 },
     able,

@@ -126,8 +126,8 @@ test("an invalid route is rejected with a reason and withdrawn, and other routes
   )
   t.deepEqual(refused, [
     { prefix: "2001:db8::1/128", reason: "the peer does not support IPv6 unicast" },
-    { prefix: "10.0.0.1/24", reason: '"10.0.0.1/24" is not a canonical prefix' },
-    { prefix: "nonsense", reason: '"nonsense" is not a canonical prefix' },
+    { prefix: "10.0.0.1/24", reason: '"10.0.0.1/24" is not a prefix in canonical CIDR notation' },
+    { prefix: "nonsense", reason: '"nonsense" is not a prefix in canonical CIDR notation' },
     { prefix: "10.0.0.9/32", reason: "community 65000:1:2:3 is not of the form 65000:1, 65000:1:2 or rt:65000:1" },
     { prefix: "10.0.0.8/32", reason: "1100 communities do not fit into one UPDATE" },
   ])

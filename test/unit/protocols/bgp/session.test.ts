@@ -68,7 +68,7 @@ const upTo: Readonly<Record<BgpFsmState, readonly BgpFsmEvent[]>> = {
   established: [{ kind: "start" }, opened, { kind: "open", open: peerOpen }, { kind: "keepalive" }],
 }
 const inState = (state: BgpFsmState): BgpSession => run(upTo[state])[0]
-const bad = toBgpErrorResult(3, 10, "prefix length 99 is longer than 32").error
+const bad = toBgpErrorResult(3, 10, "prefix length 99 exceeds the maximum of 32").error
 
 /** The rows of RFC 4271 §8.2.2: state, event, next state and effects. Other combinations have no effect (see the test below). */
 const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState, effects: string[]][] = [
@@ -77,7 +77,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "idle",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
   ],
 
   ["connect", opened, "open-sent", ["send OPEN", `hold in ${openMessageTimeoutMs}`, "open-sent"]],
@@ -91,7 +91,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "connect",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
   ],
 
   ["active", { kind: "retry-timer" }, "connect", ["connect", "connect"]],
@@ -100,7 +100,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
     "active",
     { kind: "stop", notification: admin },
     "idle",
-    ["close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    ["close", "cancel-timers", "idle: this node stopped the session with Cease/Administrative Shutdown"],
   ],
 
   [
@@ -124,7 +124,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: peer accepted the connection but sent no OPEN (possible cause: TTL security on one side only); sent NOTIFICATION Hold Timer Expired",
+      "idle: peer accepted the connection but sent no OPEN (TTL security may be enabled on only one side); sent NOTIFICATION Hold Timer Expired",
     ],
   ],
   [
@@ -176,21 +176,26 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
   ],
   [
     "open-sent",
-    { kind: "protocol-error", error: toBgpErrorResult(1, 1, "marker is not all ones").error },
+    { kind: "protocol-error", error: toBgpErrorResult(1, 1, "the BGP header has an invalid marker").error },
     "idle",
     [
       "send NOTIFICATION 1/1",
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: marker is not all ones; sent NOTIFICATION Message Header Error/Connection Not Synchronized",
+      "idle: the BGP header has an invalid marker; sent NOTIFICATION Message Header Error/Connection Not Synchronized",
     ],
   ],
   [
     "open-sent",
     { kind: "stop", notification: admin },
     "idle",
-    ["send NOTIFICATION 6/2", "close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    [
+      "send NOTIFICATION 6/2",
+      "close",
+      "cancel-timers",
+      "idle: this node stopped the session with Cease/Administrative Shutdown",
+    ],
   ],
 
   [
@@ -209,7 +214,7 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: peer sent an OPEN but did not confirm ours (possible cause: TTL security on one side only); sent NOTIFICATION Hold Timer Expired",
+      "idle: peer sent an OPEN but no KEEPALIVE (TTL security may be enabled on only one side); sent NOTIFICATION Hold Timer Expired",
     ],
   ],
   [
@@ -269,14 +274,19 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: prefix length 99 is longer than 32; sent NOTIFICATION UPDATE Message Error/Invalid Network Field",
+      "idle: prefix length 99 exceeds the maximum of 32; sent NOTIFICATION UPDATE Message Error/Invalid Network Field",
     ],
   ],
   [
     "open-confirm",
     { kind: "stop", notification: admin },
     "idle",
-    ["send NOTIFICATION 6/2", "close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    [
+      "send NOTIFICATION 6/2",
+      "close",
+      "cancel-timers",
+      "idle: this node stopped the session with Cease/Administrative Shutdown",
+    ],
   ],
 
   ["established", { kind: "keepalive" }, "established", ["hold in 30000"]],
@@ -327,14 +337,19 @@ const cells: readonly [state: BgpFsmState, event: BgpFsmEvent, next: BgpFsmState
       "close",
       "cancel-timers",
       "retry in 0",
-      "idle: prefix length 99 is longer than 32; sent NOTIFICATION UPDATE Message Error/Invalid Network Field",
+      "idle: prefix length 99 exceeds the maximum of 32; sent NOTIFICATION UPDATE Message Error/Invalid Network Field",
     ],
   ],
   [
     "established",
     { kind: "stop", notification: admin },
     "idle",
-    ["send NOTIFICATION 6/2", "close", "cancel-timers", "idle: stopped: Cease/Administrative Shutdown"],
+    [
+      "send NOTIFICATION 6/2",
+      "close",
+      "cancel-timers",
+      "idle: this node stopped the session with Cease/Administrative Shutdown",
+    ],
   ],
 ]
 for (const [state, event, next, effects] of cells) {
