@@ -46,29 +46,29 @@ export interface ResolvedGossipConfig {
 /** Validates the configuration and derives the keys. An error names the field and the rule, never the key. */
 export function resolveGossipConfig(config: GossipConfig): Result<ResolvedGossipConfig, string> {
   const { name, bindAddress, bindPort, advertise, secretKey, profile } = config
-  if (name === "") return err("gossip: name must not be empty")
+  if (name === "") return err("the gossip node name must not be empty")
   const bind = parseIp(bindAddress)
-  if (!bind) return err(`gossip: bindAddress "${bindAddress}" is not an IP address`)
+  if (!bind) return err(`the gossip setting bindAddress "${bindAddress}" is not an IP address`)
   const port = advertise?.port ?? bindPort
   for (const [field, value] of [
     ["bindPort", bindPort],
     ["advertise.port", port],
   ] as const)
     if (!Number.isInteger(value) || value < 0 || value > 65_535)
-      return err(`gossip: ${field} ${value} is not a port (0 to 65535)`)
+      return err(`the gossip setting ${field} ${value} is not a port (0 to 65535)`)
   const address = parseIp(advertise?.address ?? bind)
-  if (!address) return err(`gossip: advertise.address "${advertise?.address}" is not an IP address`)
+  if (!address) return err(`the gossip setting advertise.address "${advertise?.address}" is not an IP address`)
   if (address === "0.0.0.0" || address === "::")
-    return err(`gossip: advertise.address is required, because other nodes cannot connect to ${address}`)
+    return err(`the gossip setting advertise.address is required, because other nodes cannot connect to ${address}`)
 
   const secret = typeof secretKey === "string" ? Buffer.from(secretKey) : secretKey
   const keys = secret && secret.length > 0 ? deriveMetallbGossipKeys(secret) : []
   const label = Uint8Array.from(Buffer.from(config.label ?? ""))
-  if (label.length > 255) return err(`gossip: label has ${label.length} bytes; the maximum is 255`)
+  if (label.length > 255) return err(`the gossip label has ${label.length} bytes, but at most 255 are allowed`)
 
   const settings = resolveSwimSettings(profile)
   const error = validateSettings(settings)
-  if (error) return err(`gossip: ${error}`)
+  if (error) return err(`the gossip setting ${error}`)
   const encrypts = keys.length > 0 && settings.gossipVerifyOutgoing
   const overheadBytes = (encrypts ? encryptionOverheadBytes : 0) + (label.length > 0 ? 2 + label.length : 0)
   return ok({

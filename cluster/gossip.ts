@@ -107,7 +107,7 @@ export const gossipActor: Actor<GossipConfig, GossipState, GossipActorMessage> =
         recordError(state, message.reason, message.detail, context)
         return state
       case "listener-failed":
-        throw new Error(`gossip: the TCP listener failed: ${message.error.message}`)
+        throw new Error(`the gossip TCP listener failed: ${message.error.message}`)
       case "peers":
         state.inbound.isOpen = true
         return advance(state, { kind: "peers", peers: parsePeers(state, message.addresses, context) }, context)
@@ -377,7 +377,7 @@ function parsePeers(state: GossipState, addresses: readonly string[], context: G
     const peer = parseGossipEndpoint(text, state.machine.advertise.port)
     if (peer) peers.set(`${peer.address} ${peer.port}`, peer)
     // Do not report an empty string, which stands for a speaker Pod that has no IP address yet.
-    else if (text !== "") recordError(state, "bad-peer", `"${text}" is not an address`, context)
+    else if (text !== "") recordError(state, "bad-peer", `the gossip peer "${text}" is not an IP address`, context)
   }
   return [...peers.values()]
 }

@@ -134,10 +134,7 @@ function decodeSubnets(bytes: Uint8Array): NodeMeta["subnets"] {
   return { list, complete: complete === 1 }
 }
 
-/**
- * The header size of a group of sticky address claims with the same epoch. The header has a two-byte epoch and a one-byte
- * count. A three-byte hash of each address follows it.
- */
+/** The header size of a group of `sticky` address claims: two bytes for their common epoch, and one for their number. */
 const claimsHeadBytes = 3
 const tagBytes = 3
 const maxGroupSize = 255
@@ -225,10 +222,7 @@ interface NodeMetaSubnet {
 export interface StickyAddressClaim {
   /** The hash of the claimed address, from `hashIpAddress`. */
   readonly address: number
-  /**
-   * The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch plus
-   * one.
-   */
+  /** The generation of the claim, from 1 to 65535. A node that takes the address over uses the highest known epoch + 1. */
   readonly epoch: number
 }
 

@@ -15,10 +15,7 @@ export class GossipPeerEncryptionKeys {
     this.#defaultKey = keys[0]
   }
 
-  /**
-   * Replaces the encryption keys that may be used for sending. Each peer keeps its current key if that key is in the new
-   * list.
-   */
+  /** Replaces the encryption keys for sending. A peer keeps its current key if that key is in the new list. */
   replace(keys: readonly Uint8Array[]): void {
     const find = (old: Uint8Array) => keys.find((key) => Buffer.compare(key, old) === 0)
     this.#keys = keys

@@ -27,12 +27,12 @@ export async function openGossipSockets(
 ): Promise<GossipSockets> {
   for (let attempt = 1; ; attempt++) {
     const udp = await network.openUdp(bind, onUdp)
-    if (!udp.ok) throw new Error(`gossip: cannot bind UDP ${bind.address} port ${bind.port}: ${udp.error.message}`)
+    if (!udp.ok) throw new Error(`gossip cannot bind UDP ${bind.address} port ${bind.port}: ${udp.error.message}`)
     const { port } = udp.value.local
     const listener = await network.listenTcp({ address: bind.address, port }, onTcp)
     if (listener.ok) return { udp: udp.value, listener: listener.value }
     udp.value.close()
     if (bind.port !== 0 || listener.error.code !== "EADDRINUSE" || attempt === MAX_BIND_ATTEMPTS)
-      throw new Error(`gossip: cannot listen on TCP ${bind.address} port ${port}: ${listener.error.message}`)
+      throw new Error(`gossip cannot listen on TCP ${bind.address} port ${port}: ${listener.error.message}`)
   }
 }

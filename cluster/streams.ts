@@ -194,8 +194,8 @@ export class GossipStreams {
         closed: (error) => {
           if (isReplaced) return
           const closeReason = decoder.hasStarted
-            ? "the connection closed during the reply"
-            : "the connection closed without a reply"
+            ? "the gossip connection closed in the middle of the reply"
+            : "the gossip connection closed without a reply"
           settle(() => on.noReply(exchange, error?.message ?? closeReason))
           this.#remove(exchange)
         },
@@ -228,7 +228,7 @@ export class GossipStreams {
     if (!stream) return
     if (!stream.isInbound && !stream.hasReceived) {
       stream.hasReceived = true
-      this.#options.on.noReply(exchange, "timed out waiting for a reply")
+      this.#options.on.noReply(exchange, "timed out waiting for a gossip reply")
     }
     stream.connection?.destroy()
   }

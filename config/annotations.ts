@@ -5,29 +5,29 @@ import { quoteGoString } from "./go-text.ts"
 /** Troupe's annotations by kind, each with a description. Any other one with the same prefix is probably a typo. */
 export const troupeAnnotationsByKind: { readonly [Kind in ConfigurationKind]?: Readonly<Record<string, string>> } = {
   IPAddressPool: {
-    [`${apiGroup}/exclude`]: "addresses, ranges and CIDRs that are never newly assigned, separated by commas",
-    [`${apiGroup}/probe-before-assign`]: "if true, an address is not assigned if a host answers ARP or NDP for it",
+    [`${apiGroup}/exclude`]: "comma-separated addresses, ranges and CIDRs to exclude from new assignments",
+    [`${apiGroup}/probe-before-assign`]: "if true, addresses that already answer ARP or NDP are not assigned",
   },
   L2Advertisement: {
-    [`${apiGroup}/election-policy`]: "how the announcing node is elected: sticky, spread, subnet-aware",
+    [`${apiGroup}/election-policy`]: "policies for electing the announcing node (sticky, spread, subnet-aware)",
   },
   BGPAdvertisement: {
-    [`${apiGroup}/med`]: "MULTI_EXIT_DISC of its routes",
+    [`${apiGroup}/med`]: "MED (MULTI_EXIT_DISC) of the advertised routes",
     [`${apiGroup}/as-path-prepend`]: "number of times to prepend the local ASN to the AS path",
   },
   BGPPeer: {
     [`${apiGroup}/ttl-security-hops`]: "maximum number of hops to the peer (TTL security, RFC 5082)",
-    [`${apiGroup}/passive`]: "wait for the peer to connect, and do not connect",
-    [`${apiGroup}/listen-port`]: "local port on which the peer may connect",
-    [`${apiGroup}/tcp-ao-secret`]: "TCP-AO (RFC 5925): the Secret with its key",
+    [`${apiGroup}/passive`]: "if true, the speaker waits for the BGP peer to connect",
+    [`${apiGroup}/listen-port`]: "local TCP port on which the speaker accepts the BGP peer",
+    [`${apiGroup}/tcp-ao-secret`]: "name of the Secret that holds the TCP-AO key (RFC 5925)",
     [`${apiGroup}/tcp-ao-key-id`]: "TCP-AO KeyID for sent and received segments",
     [`${apiGroup}/tcp-ao-receive-key-id`]: "TCP-AO KeyID for received segments, if it differs from tcp-ao-key-id",
     [`${apiGroup}/tcp-ao-algorithm`]: "hmac-sha-1-96 or aes-128-cmac-96",
     [`${apiGroup}/import-prefixes`]: "prefixes to import from the peer into a kernel routing table",
     [`${apiGroup}/import-maximum`]: "maximum number of imported routes",
-    [`${apiGroup}/import-maximum-action`]: "action if import-maximum is exceeded: warn or shutdown",
+    [`${apiGroup}/import-maximum-action`]: "what to do if the peer sends too many routes (warn or shutdown)",
     [`${apiGroup}/import-table`]: "kernel routing table for imported routes",
-    [`${apiGroup}/import-sources`]: "source prefixes, such as the Pod CIDR, that also use the imported routes",
+    [`${apiGroup}/import-sources`]: "source prefixes whose traffic also uses the imported routes",
   },
 }
 

@@ -14,7 +14,7 @@ import type {
  */
 export interface ClusterApi {
   /** Calls the handlers until stopped. `synced` is called once, after the initial list. */
-  watch(selection: WatchedResourceSelection, on: ClusterWatchHandlers): { stop(): void }
+  watch(selection: WatchedResourceSelection, handlers: ClusterWatchHandlers): { stop(): void }
   /** Writes status and annotations in one request, conditional on `resourceVersion`. */
   writeServiceStatus(write: ServiceStatusUpdateRequest): Promise<ServiceStatusWriteResult>
   /** Records an Event on a Service. Repeated Events are aggregated. Never fails, but counts dropped Events. */
@@ -31,10 +31,7 @@ export interface ClusterApi {
   setDesiredServiceStatuses(desired: DesiredServiceStatuses): void
   /** Sets all desired BGPSessionStates of a node, and deletes the others. */
   setDesiredSessionStates(desired: DesiredBgpSessionStates): void
-  /**
-   * Sets the desired conditions of Services. A Service that is not listed keeps its condition. Only the controller calls this
-   * method.
-   */
+  /** Sets the desired conditions of Services. A Service that is not listed keeps its condition. Only the controller calls it. */
   setDesiredServiceConditions(desired: DesiredServiceConditions): void
   /** Publishes the problems that a speaker has detected for Services, so that the controller sees them for `speakerReportTtlMs`. */
   reportServices(report: ServiceReport): void
@@ -121,10 +118,7 @@ export interface KubernetesServiceEvent {
   readonly message: string
   /** Source component: `metallb-controller` or `metallb-speaker`. */
   readonly component: string
-  /**
-   * The Node that receives a summary Event if too many Service Events occur at once. The summary replaces all but the first
-   * 100.
-   */
+  /** If more than 100 Service Events occur at once, the rest are replaced by one summary Event on this Node. */
   readonly summaryNode?: string
 }
 

@@ -2,10 +2,7 @@ import { apiGroup } from "../common/api-group.ts"
 import type { ValidationErrorCallback } from "./validation-error.ts"
 import { quoteGoString } from "./go-text.ts"
 
-/**
- * The L2Advertisement annotation that changes how the announcing node is elected. Its value is a comma-separated list of
- * policies.
- */
+/** The L2Advertisement annotation that lists election policies, separated by commas. */
 const electionPolicyAnnotation = `${apiGroup}/election-policy`
 
 const electionPolicies = ["spread", "sticky", "subnet-aware"] as const
@@ -27,7 +24,7 @@ export function readElectionPolicy(
   const named = text.split(",").map((part) => part.trim())
   const policies = electionPolicies.filter((policy) => named.includes(policy))
   if (named.every((name) => electionPolicies.some((policy) => policy === name))) return policies
-  const rule = `must be ${electionPolicies.join(", ")}, or a comma-separated list of them`
+  const rule = `must be one or more of ${electionPolicies.join(", ")}, separated by commas`
   addError("metadata.annotations", `invalid ${electionPolicyAnnotation} ${quoteGoString(text)}: ${rule}`)
   return undefined
 }

@@ -89,7 +89,7 @@ function readAuthentication(
     addError(field, `${apiGroup}/tcp-ao-secret needs ${apiGroup}/tcp-ao-key-id`)
   }
   if (password || passwordSecret?.name) {
-    addError(field, `${apiGroup}/tcp-ao-secret and a password are both set: use only one of them`)
+    addError(field, `${apiGroup}/tcp-ao-secret cannot be combined with password or passwordSecret`)
   }
   const key = secrets?.find(({ name }) => name === secret)?.password
   if (key === undefined) return { isPasswordUnread: true }
@@ -139,7 +139,7 @@ function readImport(
   const beyondMaximum = readEnum(actions, annotations, `${apiGroup}/import-maximum-action`, addError)
   const table = readIntegerAnnotation(annotations, `${apiGroup}/import-table`, { from: 1, to: 4_294_967_295 }, addError)
   if (table !== undefined && hostTables.has(table)) {
-    addError(field, `invalid ${apiGroup}/import-table "${table}": that table is reserved`)
+    addError(field, `invalid ${apiGroup}/import-table "${table}": the routing tables 253 to 255 are reserved`)
   }
   const sources = readSources(annotations[`${apiGroup}/import-sources`], addError)
   if (text === undefined) {
@@ -147,7 +147,7 @@ function readImport(
     if (unexpected !== undefined) addError(field, `${unexpected} has no effect without ${apiGroup}/import-prefixes`)
     return undefined
   }
-  if (vrf) addError(field, `${apiGroup}/import-prefixes and vrf are both set, which is not supported`)
+  if (vrf) addError(field, `${apiGroup}/import-prefixes cannot be combined with vrf`)
   const prefixes = text.split(/[\s,]+(?![^{]*\})/).filter((part) => part !== "")
   if (prefixes.length === 0 || prefixes.length > maxPrefixes) {
     addError(field, `invalid ${apiGroup}/import-prefixes ${quoteGoString(text)}: must be 1 to ${maxPrefixes} prefixes`)

@@ -48,13 +48,13 @@ function validateKeySecret(
 ): SecretError | undefined {
   const secretName = annotations?.[`${apiGroup}/tcp-ao-secret`] ?? ""
   if (secretName === "" || secrets === undefined) return undefined
-  const description = `${apiGroup}/tcp-ao-secret ${quoteGoString(namespace)}/${quoteGoString(secretName)}`
+  const description = `the Secret ${quoteGoString(`${namespace}/${secretName}`)} named in ${apiGroup}/tcp-ao-secret`
   const secret = secrets.find((candidate) => candidate.name === secretName)
-  if (secret === undefined) return { text: `${description}: there is no such Secret`, isTransient: true }
+  if (secret === undefined) return { text: `${description} does not exist`, isTransient: true }
   if (secret.type !== "kubernetes.io/basic-auth")
-    return { text: `${description}: its type must be "kubernetes.io/basic-auth"` }
-  if (secret.password === undefined) return { text: `${description}: it has no key "password"` }
-  if (secret.password.equals("")) return { text: `${description}: the key "password" must not be empty` }
+    return { text: `${description} must have the type "kubernetes.io/basic-auth"` }
+  if (secret.password === undefined) return { text: `${description} has no key "password"` }
+  if (secret.password.equals("")) return { text: `${description} has an empty password` }
   return undefined
 }
 

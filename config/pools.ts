@@ -88,7 +88,7 @@ function readExcluded(list: string, addError: ValidationErrorCallback): readonly
     return []
   })
   if (excluded.length > maxExcludedBlocks)
-    addError("metadata.annotations", `invalid ${excludeAnnotation}: must amount to at most ${maxExcludedBlocks} CIDRs`)
+    addError("metadata.annotations", `${excludeAnnotation} expands to more than ${maxExcludedBlocks} CIDRs`)
   return excluded.length > 0 ? excluded : undefined
 }
 

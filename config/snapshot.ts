@@ -45,10 +45,7 @@ export interface L2Advertisement {
   readonly nodes: ReadonlySet<string>
   readonly interfaces: "all" | readonly string[]
   readonly serviceSelectors: readonly LabelSelector[]
-  /**
-   * The addresses in the advertisement's pools that are also a node's InternalIP, with that node's name. Absent if there are
-   * none.
-   */
+  /** The addresses in the advertisement's pools that are also a node's InternalIP, with the node's name. Absent if empty. */
   readonly nodeAddresses?: ReadonlyMap<Ip, string>
   /** The preference score of each node. A node that is not listed has the score 0. */
   readonly scores: ReadonlyMap<string, number>

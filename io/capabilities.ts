@@ -5,8 +5,8 @@ import { getCapabilities, setCapabilities } from "./system-calls.ts"
 const version = 0x20080522
 
 /**
- * Makes the calling thread's permitted capabilities effective. The image sets only the permitted bits on Node's file,
- * because effective bits would prevent the start in a container that lacks one of them.
+ * Makes the calling thread's permitted capabilities effective. In the image, the Node.js binary has file capabilities without the
+ * effective bit. With that bit, it could not start in a container that lacks one of the capabilities.
  */
 export function enablePermittedCapabilities(): SyscallResult<void> {
   const header = Buffer.alloc(8)
@@ -14,7 +14,7 @@ export function enablePermittedCapabilities(): SyscallResult<void> {
   // Two structs, each with the effective, permitted and inheritable sets.
   const sets = Buffer.alloc(24)
   const status = getCapabilities(header, sets)
-  if (status < 0) return toSyscallFailure("reading the capabilities of this thread", status)
+  if (status < 0) return toSyscallFailure("reading the Linux capabilities of this thread", status)
   for (const set of [0, 12]) sets.writeUInt32LE(sets.readUInt32LE(set + 4), set)
   const result = setCapabilities(header, sets)
   return result < 0 ? toSyscallFailure("enabling the Linux capabilities of this thread", result) : syscallSuccess

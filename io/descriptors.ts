@@ -20,10 +20,7 @@ export class FileDescriptorTable {
     return this.#replace(0, fd + 1)
   }
 
-  /**
-   * Closes a file descriptor. It is removed from the descriptor table first, because the kernel may reuse the number
-   * immediately.
-   */
+  /** Removes a file descriptor from the table and only then closes it, because the kernel may reuse the number at once. */
   close(fd: number): void {
     if (this.#replace(fd + 1, 0)) closeDescriptor(fd)
   }

@@ -41,7 +41,7 @@ export function monitorLinks(loop: PollLoop, handlers: LinkEventHandlers): Sysca
   const bound = bindNetlink(fd, groups)
   if (bound < 0) {
     loop.descriptors.close(fd)
-    return toSyscallFailure("listening for link events", bound)
+    return toSyscallFailure("subscribing to network interface changes", bound)
   }
   const buffer = new Uint8Array(bufferLength)
   const unwatch = loop.add(fd, () => {
@@ -58,17 +58,17 @@ export function monitorLinks(loop: PollLoop, handlers: LinkEventHandlers): Sysca
 }
 
 /** Reads pending events and returns the indexes of deleted interfaces. */
-function drain(fd: number, buffer: Uint8Array, on: LinkEventHandlers): number[] {
+function drain(fd: number, buffer: Uint8Array, handlers: LinkEventHandlers): number[] {
   const removed: number[] = []
   for (let i = 0; i < maxDatagramsPerRead; i++) {
     const length = receiveFromSocket(fd, buffer, buffer.length, socketMessageFlag.doNotWait)
     if (length === errno.again) break
     if (length < 0) {
-      on.touched(undefined)
+      handlers.touched(undefined)
       continue
     }
     for (const { type, body } of splitNetlinkMessages(buffer.subarray(0, length))) {
-      on.touched(readLinkIndex(body))
+      handlers.touched(readLinkIndex(body))
       const index = type === netlinkMessageType.delLink ? readDeletedLinkIndex(body) : undefined
       if (index !== undefined) removed.push(index)
     }

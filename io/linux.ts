@@ -1,7 +1,4 @@
-/**
- * Address families. This and the following constants come from the kernel's headers, and are the same on x86-64 and
- * arm64.
- */
+/** Address families. All constants in this file come from the kernel's headers, and are the same on x86-64 and arm64. */
 export const addressFamily = { ipv4: 2, ipv6: 10, netlink: 16, packet: 17 } as const
 export const socketType = { stream: 1, datagram: 2, raw: 3, nonBlocking: 0x800, closeOnExec: 0x80000 } as const
 export const socketLevel = { ip: 0, socket: 1, tcp: 6, ipv6: 41, packet: 263, netlink: 270 } as const

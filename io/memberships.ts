@@ -20,10 +20,7 @@ export class MulticastMemberships {
   readonly #packetFd: number
   readonly #interfaceIndex: number
   readonly #loop: Pick<PollLoop, "descriptors">
-  /**
-   * The descriptor of the UDP socket that joined each multicast group, by the group's MAC. Undefined if no UDP socket is
-   * needed.
-   */
+  /** The descriptor of the UDP socket that joined each multicast group, by the group's MAC. Undefined if none is needed. */
   readonly #joined = new Map<string, number | undefined>()
   /**
    * The UDP sockets that hold the multicast memberships, newest first. net.core.optmem_max limits each to a few hundred groups.

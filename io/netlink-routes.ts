@@ -42,10 +42,7 @@ const headerLength = 16
 const bodyLength = 12
 /** The size of struct rtnexthop, which describes one next hop of a route, in bytes. */
 const hopLength = 8
-/**
- * A routing table ID of this value or higher does not fit into the one-byte field of a route or rule message. It is sent
- * only as an attribute.
- */
+/** Table IDs from this value up do not fit into the one-byte field of a netlink message, and are sent only as an attribute. */
 const compatibleTable = 256
 
 /** Encodes a replacing RTM_NEWROUTE or an RTM_DELROUTE, without NLM_F_ACK. Returns undefined if the route is invalid. */

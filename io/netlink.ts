@@ -104,10 +104,7 @@ export function decodeNetlinkLink(body: DataView): NetlinkLink | undefined {
   })
 }
 
-/**
- * Returns the interface index of an RTM_DELLINK. Returns undefined if the message only reports that a port left its
- * bridge.
- */
+/** Returns the interface index of an RTM_DELLINK, or undefined if it only reports that a port left its bridge. */
 export function readDeletedLinkIndex(body: DataView): number | undefined {
   return body.byteLength < linkLength || body.getUint8(0) !== 0 ? undefined : body.getInt32(4, true)
 }

@@ -98,10 +98,7 @@ const connections: readonly BpfInstruction[] = [
   accept,
 ]
 
-/**
- * Accepts the IPv6 equivalents of the packets that the filter `connections` accepts. Extension headers are not
- * supported.
- */
+/** The IPv6 version of the filter `connections`. Extension headers are not supported. */
 const connections6: readonly BpfInstruction[] = [
   [halfWordAt, 0, 0, 12],
   [jumpIfEqual, 0, 12, 0x86dd],

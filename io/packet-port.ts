@@ -14,8 +14,8 @@ import type { CancelFunction, PollLoop } from "./poll-loop.ts"
 export interface PacketSocketApi {
   interfaces(source?: "cached"): SyscallResult<readonly NetworkInterface[]>
   watchInterfaces(changed: () => void): SyscallResult<CancelFunction>
-  open(at: PacketSocketFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
-  capture(at: CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket>
+  open(filter: PacketSocketFilter, handlers: PacketSocketHandlers): SyscallResult<PacketSocket>
+  capture(filter: CaptureFilter, handlers: PacketSocketHandlers): SyscallResult<PacketSocket>
 }
 
 /** Creates the API that opens packet sockets and lists interfaces on the thread that runs `loop`. */
@@ -51,10 +51,13 @@ export function createPacketSocketApi(loop: PollLoop): PacketSocketApi {
     stopMonitor = undefined
   }
 
-  const open = (at: PacketSocketFilter | CaptureFilter, on: PacketSocketHandlers): SyscallResult<PacketSocket> => {
+  const open = (
+    filter: PacketSocketFilter | CaptureFilter,
+    handlers: PacketSocketHandlers,
+  ): SyscallResult<PacketSocket> => {
     const monitor = ensureMonitor()
     if (!monitor.ok) return monitor
-    const opened = openPacketSocket(loop, at, on, (socket) => {
+    const opened = openPacketSocket(loop, filter, handlers, (socket) => {
       sockets.delete(socket)
       stopMonitorIfUnused()
     })

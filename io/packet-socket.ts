@@ -34,7 +34,7 @@ export interface PacketSocketFilter {
 export interface PacketSocketHandlers {
   /** Called for each received frame. The bytes are valid only during the call. */
   frame(bytes: Uint8Array): void
-  /** Called when all frames that had arrived are read. During a flood it is called after `maxFramesPerRead` frames. */
+  /** Called after the pending frames have been read, or after `maxFramesPerRead` frames during a flood. */
   allRead?(): void
   error(error: SystemError): void
 }
@@ -49,7 +49,7 @@ export class PacketSocket {
   readonly interfaceIndex: number
   readonly #fd: number
   readonly #loop: PollLoop
-  readonly #on: PacketSocketHandlers
+  readonly #handlers: PacketSocketHandlers
   readonly #memberships: MulticastMemberships
   readonly #unwatch: () => void
   readonly #onClosed: (socket: PacketSocket) => void
@@ -62,13 +62,13 @@ export class PacketSocket {
     fd: number,
     interfaceIndex: number,
     loop: PollLoop,
-    on: PacketSocketHandlers,
+    handlers: PacketSocketHandlers,
     onClosed: (socket: PacketSocket) => void,
   ) {
     this.#fd = fd
     this.interfaceIndex = interfaceIndex
     this.#loop = loop
-    this.#on = on
+    this.#handlers = handlers
     this.#onClosed = onClosed
     this.#memberships = new MulticastMemberships(fd, interfaceIndex, loop)
     this.#unwatch = loop.add(fd, () => this.#read())
@@ -111,7 +111,7 @@ export class PacketSocket {
   onInterfaceRemoved(): void {
     if (!this.#isOpen) return
     this.close()
-    this.#on.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
+    this.#handlers.error(toSystemError(`interface ${this.interfaceIndex}`, errno.noDevice))
   }
 
   /** Reads pending frames. Also called for POLLERR, because only a read clears the error. */
@@ -119,10 +119,10 @@ export class PacketSocket {
     for (let i = 0; i < maxFramesPerRead && this.#isOpen; i++) {
       const length = receiveFromSocket(this.#fd, this.#in, maxFrameBytes, socketMessageFlag.doNotWait)
       if (length === errno.again) break
-      if (length >= 0) this.#on.frame(this.#in.subarray(0, length))
-      else if (length !== errno.intr) this.#on.error(toSystemError("receiving frames", length))
+      if (length >= 0) this.#handlers.frame(this.#in.subarray(0, length))
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("receiving frames", length))
     }
-    this.#on.allRead?.()
+    this.#handlers.allRead?.()
   }
 }
 
@@ -155,12 +155,12 @@ export function openPacketSocket(
 }
 
 function attachFilter(fd: number, program: Buffer | undefined): SyscallFailure | undefined {
-  if (program === undefined) return toSyscallFailure("setting the packet filter", errno.invalid)
+  if (program === undefined) return toSyscallFailure("attaching the BPF filter to a packet socket", errno.invalid)
   const descriptor = Buffer.alloc(16)
   descriptor.writeUInt16LE(program.length / 8, 0)
   descriptor.writeBigUInt64LE(getBufferAddress(program), 8)
   const result = setsockopt(fd, socketLevel.socket, socketOption.attachFilter, descriptor, descriptor.length)
-  return result < 0 ? toSyscallFailure("setting the packet filter", result) : undefined
+  return result < 0 ? toSyscallFailure("attaching the BPF filter to a packet socket", result) : undefined
 }
 
 /** Enables promiscuous or all-multicast mode on the interface. The kernel withdraws the request when the socket is closed. */

@@ -70,7 +70,7 @@ export class ThreadPriority {
     }
     const [policy, priority] = isRealTime ? [schedulingPolicy.roundRobin, 1] : [schedulingPolicy.ordinary, 0]
     const result = setScheduler(0, policy, Uint8Array.of(priority, 0, 0, 0))
-    if (result < 0) return toSyscallFailure("requesting real-time priority", result)
+    if (result < 0) return toSyscallFailure("setting the scheduling priority of this thread", result)
     this.#isRealTime = isRealTime
     return syscallSuccess
   }

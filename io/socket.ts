@@ -14,5 +14,5 @@ export function openSocket(
   if (fd < 0) return toSyscallFailure("opening a socket", fd)
   if (descriptors.keep(fd)) return { ok: true, value: fd }
   closeDescriptor(fd)
-  return toSyscallFailure("opening a socket: this thread has too many open sockets", errno.tooManyFiles)
+  return toSyscallFailure("opening a socket beyond this thread's socket limit", errno.tooManyFiles)
 }

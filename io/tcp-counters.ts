@@ -26,22 +26,19 @@ interface SecurityOptions {
   readonly minimumTtl: number | undefined
 }
 
-/**
- * The explanation of a failed connection attempt for each of the kernel's `TcpExt` counters. It applies if the counter
- * increased during the attempt.
- */
+/** What an increase of each kernel counter (`TcpExt`) during a connection attempt says about the dropped segments. */
 const meanings = {
   md5: [
-    ["TCPMD5Failure", "arrived with a wrong signature: the passwords differ"],
-    ["TCPMD5NotFound", "arrived unsigned: the peer has no password for this node, or refuses connections"],
-    ["TCPMD5Unexpected", "arrived signed on connections without a password"],
+    ["TCPMD5Failure", "with a wrong MD5 signature, so the passwords differ"],
+    ["TCPMD5NotFound", "without an MD5 signature, so the peer has no password for this node or refuses connections"],
+    ["TCPMD5Unexpected", "with an MD5 signature on a connection that has no password"],
   ],
   ao: [
-    ["TCPAOBad", "arrived with a wrong signature: the keys differ"],
-    ["TCPAOKeyNotFound", "arrived with an unknown KeyID"],
-    ["TCPAORequired", "arrived unsigned: the peer has no key for this node, or refuses connections"],
+    ["TCPAOBad", "with a wrong TCP-AO signature, so the keys differ"],
+    ["TCPAOKeyNotFound", "with an unknown TCP-AO KeyID"],
+    ["TCPAORequired", "without a TCP-AO signature, so the peer has no key for this node or refuses connections"],
   ],
-  ttl: [["TCPMinTTLDrop", "arrived from farther away than TTL security allows, or not sent with TTL 255"]],
+  ttl: [["TCPMinTTLDrop", "with too low a TTL, so the peer is too many hops away or does not send with TTL 255"]],
 } as const
 
 /**
@@ -59,7 +56,7 @@ export function explainConnectTimeout(
   ]
   const increases = relevant.flatMap(([name, meaning]) => {
     const more = (countersNow.get(name) ?? 0) - (countersBefore.get(name) ?? 0)
-    return more > 0 ? [`${more} ${more === 1 ? "segment" : "segments"} ${meaning} (${name} of this host)`] : []
+    return more > 0 ? [`this host dropped ${more} TCP segment${more === 1 ? "" : "s"} ${meaning} (${name})`] : []
   })
   if (increases.length > 0) return increases.join("; ")
   const hints = [
@@ -68,5 +65,5 @@ export function explainConnectTimeout(
   ]
   if (hints.length === 0) return undefined
   const names = relevant.map(([name]) => name).join(", ")
-  return `possible cause: ${hints.join(", or ")}; this host rejected no TCP segment, so check the peer's counters ${names}`
+  return `the cause may be ${hints.join(", or ")}. This host rejected no TCP segments, so check the peer's counters ${names}`
 }

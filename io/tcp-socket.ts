@@ -65,7 +65,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
   if (!isLinkLocal(host) || device === undefined) return { ok: true, value: host }
   const zoned = `${host}%${device}`
   if (net.isIPv6(zoned)) return { ok: true, value: zoned }
-  const message = `interface "${device}" cannot be the zone of a link-local address; the name may contain only letters, digits, ".", "-" and ":"`
+  const message = `interface "${device}" cannot be used with a link-local address, because its name has characters other than letters, digits, ".", "-" and ":"`
   return { ok: false, error: { code: "EINVAL", message } }
 }
 
@@ -73,7 +73,7 @@ function withZone(host: string, device: string | undefined): SyscallResult<strin
 function resolveHost({ address, device, unnumbered }: TcpTarget): SyscallResult<string> {
   if (unnumbered === true && device !== undefined) return findRouterLinkLocalAddress(device)
   if (!isLinkLocal(address) || device !== undefined) return { ok: true, value: address }
-  const message = `${address} is link-local and needs an interface`
+  const message = `the link-local address ${address} needs an interface`
   return { ok: false, error: { code: "EINVAL", message } }
 }
 
@@ -158,19 +158,19 @@ function getDescriptor(socket: net.Socket): number | undefined {
   return typeof handle?.fd === "number" && handle.fd >= 0 ? handle.fd : undefined
 }
 
-function startListening(fd: number, at: ListenAt): SyscallResult<void> {
+function startListening(fd: number, options: ListenAt): SyscallResult<void> {
   // Without SO_REUSEADDR, connections in TIME_WAIT would block the port after a restart.
   const reusable = setIntegerSocketOption(fd, socketLevel.socket, socketOption.reuseAddress, 1, "SO_REUSEADDR")
   const single =
-    reusable.ok && at.onlyIpv6 === true
+    reusable.ok && options.onlyIpv6 === true
       ? setIntegerSocketOption(fd, socketLevel.ipv6, ipv6Option.only, 1, "IPv6 alone")
       : reusable
-  const ready = single.ok ? setTcpOptions(fd, at, at.address) : single
-  const bound = ready.ok ? bindSocket(fd, at.address, at.port) : ready
+  const ready = single.ok ? setTcpOptions(fd, options, options.address) : single
+  const bound = ready.ok ? bindSocket(fd, options.address, options.port) : ready
   if (!bound.ok) return bound
   const result = listen(fd, 128)
   return result < 0
-    ? toSyscallFailureWithoutErrnoName(`listening on ${at.address} port ${at.port}`, result)
+    ? toSyscallFailureWithoutErrnoName(`listening on ${options.address} port ${options.port}`, result)
     : syscallSuccess
 }
 
@@ -182,7 +182,7 @@ function openStream(address: string): SyscallResult<number> {
 
 function bindSource(fd: number, address: string, source: string): SyscallResult<void> {
   if (address.includes(":") !== source.includes(":")) {
-    const message = `source address ${source} and ${address} are of different families`
+    const message = `source address ${source} and destination ${address} are of different IP families`
     return { ok: false, error: { code: "EINVAL", message } }
   }
   const bound = bindSocket(fd, source, 0)

@@ -48,12 +48,12 @@ export interface DatagramHandlers {
 }
 /** The API for UDP sockets. Its methods are documented at `ActorEnvironment.datagrams` in `supervision/environment.ts`. */
 export interface DatagramSocketApi {
-  open(at: DatagramBindOptions, on: DatagramHandlers): SyscallResult<UdpSocket>
+  open(options: DatagramBindOptions, handlers: DatagramHandlers): SyscallResult<UdpSocket>
 }
 
 /** Creates the API that opens UDP sockets on the thread that runs `loop`. */
 export const createDatagramSocketApi = (loop: PollLoop): DatagramSocketApi => ({
-  open: (at, on) => openUdpSocket(loop, at, on),
+  open: (options, handlers) => openUdpSocket(loop, options, handlers),
 })
 
 /** The length at which received datagrams are truncated. */
@@ -75,7 +75,7 @@ export class UdpSocket {
   readonly #fd: number
   readonly #version: Version
   readonly #loop: PollLoop
-  readonly #on: DatagramHandlers
+  readonly #handlers: DatagramHandlers
   readonly #unwatch: () => void
   readonly #incoming: ReceiveBuffer
   readonly #out = new Uint8Array(maxDatagramBytes)
@@ -84,11 +84,11 @@ export class UdpSocket {
   #isOpen = true
 
   /** Do not call this directly. Use `createDatagramSocketApi`. */
-  constructor(fd: number, version: Version, loop: PollLoop, on: DatagramHandlers) {
+  constructor(fd: number, version: Version, loop: PollLoop, handlers: DatagramHandlers) {
     this.#fd = fd
     this.#version = version
     this.#loop = loop
-    this.#on = on
+    this.#handlers = handlers
     this.#incoming = new ReceiveBuffer(version)
     this.#unwatch = loop.add(fd, () => this.#read())
   }
@@ -126,26 +126,35 @@ export class UdpSocket {
       const length = this.#incoming.receive(this.#fd)
       if (length === errno.again) return
       if (length >= 0)
-        this.#on.datagram(this.#incoming.getPayload(length), this.#incoming.getSource(), this.#incoming.getMetadata())
-      else if (length !== errno.intr) this.#on.error(toSystemError("receiving datagrams", length))
+        this.#handlers.datagram(
+          this.#incoming.getPayload(length),
+          this.#incoming.getSource(),
+          this.#incoming.getMetadata(),
+        )
+      else if (length !== errno.intr) this.#handlers.error(toSystemError("receiving datagrams", length))
     }
   }
 }
 
-function openUdpSocket(loop: PollLoop, at: DatagramBindOptions, on: DatagramHandlers): SyscallResult<UdpSocket> {
-  const address = encodeSocketAddress(at.address, at.port)
-  if (address === undefined) return toSyscallFailure(`binding to ${at.address} port ${at.port}`, errno.invalid)
-  const version = getIpVersion(at.address)
+function openUdpSocket(
+  loop: PollLoop,
+  options: DatagramBindOptions,
+  handlers: DatagramHandlers,
+): SyscallResult<UdpSocket> {
+  const address = encodeSocketAddress(options.address, options.port)
+  if (address === undefined)
+    return toSyscallFailure(`binding to ${options.address} port ${options.port}`, errno.invalid)
+  const version = getIpVersion(options.address)
   const type = socketType.datagram | socketType.nonBlocking | socketType.closeOnExec
   const opened = openSocket(loop.descriptors, version === 6 ? addressFamily.ipv6 : addressFamily.ipv4, type, 0)
   if (!opened.ok) return opened
   const fd = opened.value
   const failed =
-    setOptions(fd, version, at.ttl) ??
-    sharePort(fd, at.shared) ??
-    bindToDevice(fd, at.interface) ??
-    bindTo(fd, at, address)
-  if (failed === undefined) return { ok: true, value: new UdpSocket(fd, version, loop, on) }
+    setOptions(fd, version, options.ttl) ??
+    sharePort(fd, options.shared) ??
+    bindToDevice(fd, options.interface) ??
+    bindTo(fd, options, address)
+  if (failed === undefined) return { ok: true, value: new UdpSocket(fd, version, loop, handlers) }
   loop.descriptors.close(fd)
   return failed
 }
@@ -170,9 +179,9 @@ function setOptions(fd: number, version: Version, ttl: number): SyscallFailure |
           [socketLevel.ipv6, ipv6Option.receivePacketInfo, 1],
         ] as const)
   // Set IP_TOS first, because it overwrites SO_PRIORITY.
-  for (const [at, option, value] of [...own, ...common]) {
+  for (const [level, option, value] of [...own, ...common]) {
     const bytes = new Uint8Array(Int32Array.of(value).buffer)
-    const result = setsockopt(fd, at, option, bytes, bytes.length)
+    const result = setsockopt(fd, level, option, bytes, bytes.length)
     if (result < 0) return toSyscallFailure("setting the options of a UDP socket", result)
   }
   return undefined
@@ -241,23 +250,23 @@ class ReceiveBuffer {
     let [to, ttl, interfaceIndex] = ["", 0, 0]
     const memory = this.#memory
     const end = controlAt + Number(this.#header.readBigUInt64LE(40))
-    for (let at = controlAt; at + 16 <= end; ) {
-      const length = Number(memory.readBigUInt64LE(at))
-      const option = `${memory.readInt32LE(at + 8)} ${memory.readInt32LE(at + 12)}`
-      const data = at + 16
+    for (let offset = controlAt; offset + 16 <= end; ) {
+      const length = Number(memory.readBigUInt64LE(offset))
+      const option = `${memory.readInt32LE(offset + 8)} ${memory.readInt32LE(offset + 12)}`
+      const data = offset + 16
       if (option === ttlOption[this.#version]) ttl = memory.readInt32LE(data)
       else if (option === infoOption[this.#version]) {
         // in_pktinfo: index, local address, destination. in6_pktinfo: destination, index.
         to = this.#readAddress(this.#version === 4 ? data + 8 : data)
         interfaceIndex = memory.readInt32LE(this.#version === 4 ? data : data + 16)
       }
-      at += Math.max(16, (length + 7) & ~7)
+      offset += Math.max(16, (length + 7) & ~7)
     }
     return { to, ttl, interfaceIndex }
   }
 
-  #readAddress(at: number): string {
-    return formatIpAddressBytes(this.#memory.subarray(at, at + (this.#version === 4 ? 4 : 16)))
+  #readAddress(offset: number): string {
+    return formatIpAddressBytes(this.#memory.subarray(offset, offset + (this.#version === 4 ? 4 : 16)))
   }
 }
 

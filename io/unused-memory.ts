@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8"
 import { adviseMemory, mallocTrim } from "./system-calls.ts"
 
 const everyMs = 30_000
-/** The delay before V8 is told to keep its heaps small. By then the threads of the daemon have started. */
+/** The delay before V8's flag `--optimize-for-size` is set. By then the daemon's threads have started. */
 const startedMs = 10_000
 
 // From asm-generic/mman-common.h.
@@ -11,10 +11,9 @@ const MADV_DONTNEED = 4
 const MADV_COLD = 20
 
 /**
- * Returns unused memory to the system every 30 seconds: the free memory of the C library, and the pages of Node's executable.
- * The latter lowers the working set by 8 to 10 MiB if those pages are charged to this Pod (docs/sizing.md).
- *
- * It also makes V8 keep its heaps small. That flag is set after the start, because it invalidates Node's code cache.
+ * Every 30 seconds, releases the C library's free memory and the pages of the Node.js executable. Releasing those pages lowers
+ * the working set by 8 to 10 MiB if they are charged to this Pod (docs/sizing.md). Also sets V8's flag `--optimize-for-size`, but
+ * only after start-up, because the flag invalidates Node's code cache.
  */
 export function startReleasingUnusedMemory(): void {
   setTimeout(() => setFlagsFromString("--optimize-for-size"), startedMs).unref()

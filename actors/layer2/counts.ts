@@ -43,10 +43,7 @@ export class ArpNdpFrameCounter {
   #counts = createCounts()
   #isEmpty = true
 
-  /**
-   * Creates a counter. It calls `onFirstCount` when it has new counts to collect with `take`. `isUrgent` is true if `troupe
-   * diagnose` is waiting for them.
-   */
+  /** `onFirstCount` is called when there are new counts to `take`. `isUrgent` is true if `troupe diagnose` waits for them. */
   constructor(onFirstCount: (isUrgent: boolean) => void) {
     this.#onFirstCount = onFirstCount
   }
@@ -119,22 +116,19 @@ export class ArpNdpFrameTotals {
     return this.#counts
   }
 
-  add(more: ArpNdpFrameCounts): void {
+  add(added: ArpNdpFrameCounts): void {
     const totals = this.#counts
-    addCounts(totals.dropped, more.dropped)
-    for (const inquiries of more.inquiries.values()) countProbes(totals.inquiries, inquiries)
-    addArpNdpRequesters(totals.requesters, more.requesters)
+    addCounts(totals.dropped, added.dropped)
+    for (const inquiries of added.inquiries.values()) countProbes(totals.inquiries, inquiries)
+    addArpNdpRequesters(totals.requesters, added.requesters)
     for (const counter of counters) {
-      addCounts(totals[counter], more[counter])
-      for (const ip of more[counter].keys()) this.#changed.add(ip)
-      this.prune(more[counter].keys())
+      addCounts(totals[counter], added[counter])
+      for (const ip of added[counter].keys()) this.#changed.add(ip)
+      this.prune(added[counter].keys())
     }
   }
 
-  /**
-   * Records which of `ips` this node no longer serves. ARP and NDP counters are kept for at most `maxDeparted` such addresses,
-   * and the oldest counters are deleted.
-   */
+  /** Notes which of `ips` this node no longer serves. Beyond `maxDeparted` such addresses, the oldest lose their counters. */
   prune(ips: Iterable<Ip>): void {
     for (const ip of ips) {
       if (this.#table.has(ip)) this.#departed.delete(ip)
@@ -199,24 +193,21 @@ function createCounts() {
   }
 }
 
-/**
- * Adds `more` to the probe counts. The oldest sender is evicted at the size limit, because a host can use a new MAC for each
- * probe.
- */
-function countProbes(counts: Map<string, DiagnosticArpNdpProbeCounts>, more: DiagnosticArpNdpProbeCounts): void {
-  const key = `${more.ip} ${more.mac} ${more.interface}`
+/** Adds to one sender's probe counts. The oldest sender is evicted at the size limit, because a host can vary its MAC. */
+function countProbes(counts: Map<string, DiagnosticArpNdpProbeCounts>, added: DiagnosticArpNdpProbeCounts): void {
+  const key = `${added.ip} ${added.mac} ${added.interface}`
   const { byBroadcast = 0, unicastToThisNode = 0, answered = 0 } = counts.get(key) ?? {}
   counts.delete(key)
   counts.set(key, {
-    ...more,
-    byBroadcast: byBroadcast + more.byBroadcast,
-    unicastToThisNode: unicastToThisNode + more.unicastToThisNode,
-    answered: answered + more.answered,
+    ...added,
+    byBroadcast: byBroadcast + added.byBroadcast,
+    unicastToThisNode: unicastToThisNode + added.unicastToThisNode,
+    answered: answered + added.answered,
   })
   const [oldest] = counts.keys()
   if (counts.size > maxProbeSenders && oldest !== undefined) counts.delete(oldest)
 }
 
-function addCounts<Key>(totals: Map<Key, number>, more: ReadonlyMap<Key, number>): void {
-  for (const [key, count] of more) totals.set(key, (totals.get(key) ?? 0) + count)
+function addCounts<Key>(totals: Map<Key, number>, added: ReadonlyMap<Key, number>): void {
+  for (const [key, count] of added) totals.set(key, (totals.get(key) ?? 0) + count)
 }

@@ -111,10 +111,7 @@ export interface InterfaceActorState {
   /** The addresses that this interface announces. An address is listed only while its ARP or NDP socket is open. */
   readonly announced: Set<Ip>
   readonly bursts: GratuitousAnnouncementSchedule
-  /**
-   * Set while the parent actor waits for this interface to finish its hand-overs. The value is the interface name for the
-   * reply.
-   */
+  /** This interface's name, set while the parent actor waits for the interface to hand its addresses over to other nodes. */
   readonly handingOver?: string
 }
 type Self = Context<InterfaceActorMessage>
@@ -233,14 +230,11 @@ function applyDesired(before: InterfaceActorState, message: InterfaceDesiredStat
     : next
 }
 
-/** Returns a comparison key for the settings that select which addresses failure detection tracks. */
+/** Returns a string that changes when a setting changes which addresses failure detection tracks. */
 const toSelectionKey = ({ arp, ndp, watch }: InterfaceDesiredState): string =>
   [arp, ndp, typeof watch === "object" ? watch.gossip !== undefined : watch].join()
 
-/**
- * Applies the pending election results in `state.waiting`, so that the interface starts or stops answering for those
- * addresses.
- */
+/** Applies the pending election results (`state.waiting`), so that the interface starts or stops answering for addresses. */
 function commit(state: InterfaceActorState, overrides: ElectionOverrides, context: Self): InterfaceActorState {
   context.timers.cancel("watch-late")
   for (const [ip, answer] of state.waiting ?? []) setOrDelete(state.answers, ip, answer)
@@ -285,8 +279,8 @@ function updateWatch(state: InterfaceActorState, changed: readonly Ip[] | undefi
 }
 
 /**
- * Returns the initial state for a new failure detection actor: the addresses on which this node differs from the election
- * result. If this node still announces an address that it has lost, the address is marked as being handed over.
+ * Returns the election overrides with which a new failure detection actor starts. An address that this node still announces, but
+ * has neither won nor taken over, is marked as being handed over.
  */
 function getInheritedOverrides(
   { overrides, announced }: InterfaceActorState,

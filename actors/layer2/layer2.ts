@@ -44,28 +44,20 @@ import { sumFailureDetectionCounts } from "./overrides.ts"
 export interface Layer2Config {
   /** A regular expression for the names of interfaces to ignore; see `compileInterfacePattern`. */
   readonly excludeInterfaces?: string
-  /**
-   * A regular expression for the interfaces to put into promiscuous mode. It helps with cards or drivers that lose ARP
-   * broadcasts.
-   */
+  /** A regular expression for the interfaces to put into promiscuous mode, for cards or drivers that lose ARP broadcasts. */
   readonly promiscuousInterfaces?: string
   /**
    * A regular expression for the interfaces that receive all multicast groups. It helps with cards that lose
    * solicited-node groups.
    */
   readonly allMulticastInterfaces?: string
-  /**
-   * The interval at which each address is announced again. If absent, an address is announced only when it is new on an
-   * interface.
-   */
+  /** The interval at which each address is announced again. If absent, only addresses new to an interface are announced. */
   readonly repeatSeconds?: number
   /** The limit for ARP and NDP packets that this node sends to each switch port. If absent, there is no limit. */
   readonly maxPacketsPerSecond?: number
 }
 
-/**
- * All messages that the root actor of the layer 2 thread receives: commands, reports from child actors, timers and link events.
- */
+/** All messages to the root actor of the layer 2 thread: commands, reports from child actors, timers and link events. */
 export type Layer2ActorMessage =
   | Layer2Command
   | InterfaceActorReport
@@ -83,8 +75,8 @@ type Self = Context<Layer2ActorMessage>
  */
 const scanEveryMs = 10_000
 /**
- * The interval between scans of the network interfaces is this time multiplied by the number of interfaces, but at least
- * `scanEveryMs`. The idle CPU use thus stays constant on nodes with many interfaces.
+ * Each interface adds this much to the interval between interface scans, so that idle CPU use stays constant on nodes with many
+ * interfaces. The interval is at least `scanEveryMs`.
  */
 const scanMsPerInterface = 250
 /** Minimum time between two scans. It merges the link events of many Pods that start together. */

@@ -10,7 +10,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
       return log.warn("taking over the address of a failed node", fields)
     }
     case "yielded":
-      return log.info("yielding the address to a node that ranks higher in the election", {
+      return log.info("giving up an address to a node that ranks higher in the election", {
         event: "yield",
         ip: event.ip,
         to: event.to,
@@ -30,7 +30,7 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
     }
     case "split-brain": {
       const { ip, node, mac } = event
-      return log.error("split brain: a node that gossip cannot reach answers for the address", {
+      return log.error("split brain: a node that gossip considers dead also announces an address of this node", {
         event: "splitBrain",
         ip,
         node,
@@ -51,11 +51,12 @@ export function logLivenessEvent(event: LivenessEvent, logFields: Readonly<Recor
     case "handed-over": {
       const { ip, to, mac, afterMs } = event
       const fields = { event: "handOver", ip, to, mac, afterMs: Math.round(afterMs), ...logFields }
-      if (mac === undefined) return log.warn("hand-over timed out before another node announced the address", fields)
-      return log.info("another node has taken the address over", fields)
+      if (mac === undefined)
+        return log.warn("the address hand-over timed out because no other node announced the address", fields)
+      return log.info("another node has taken over an address from this node", fields)
     }
     case "paused":
-      return log.debug("the layer 2 thread was paused; restarting heartbeat timeouts", {
+      return log.debug("restarting the heartbeat timeouts because the layer 2 thread was paused", {
         lateMs: event.lateMs,
         ...logFields,
       })

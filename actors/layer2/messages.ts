@@ -42,10 +42,7 @@ export type Layer2Command =
 export interface Layer2AddressTableUpdate {
   readonly kind: "table"
   readonly update: DesiredStateUpdate<GlobalLayer2Settings, Ip, Layer2AddressRole>
-  /**
-   * The addresses that this node had taken over from failed nodes before the layer 2 thread restarted. Set only after a
-   * restart.
-   */
+  /** Set only after a restart of the layer 2 thread: the addresses that this node had taken over from failed nodes. */
   readonly taken?: ReadonlySet<Ip>
 }
 
@@ -79,10 +76,7 @@ export interface Layer2AddressRole {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank higher than this node in the election, highest first. The list includes failed nodes. */
   readonly ahead?: readonly string[]
-  /**
-   * The nodes that would outrank this node if node drains and the `sticky` election policy were ignored. A node with outdated
-   * gossip data may still compute this ranking.
-   */
+  /** The nodes that outrank this one if drains and the `sticky` policy are ignored, as a node with stale gossip may do. */
   readonly aheadWithStaleGossip?: readonly string[]
   /**
    * The interfaces on which each higher-ranked node would announce the address. Nodes that use all interfaces are omitted.
@@ -91,10 +85,7 @@ export interface Layer2AddressRole {
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
 }
 
-/**
- * The configuration of heartbeats and address conflict detection. Without it, ARP and NDP announcements of other hosts are
- * ignored.
- */
+/** The settings of heartbeats and address conflict detection. Without them, other hosts' announcements are ignored. */
 export interface Layer2LivenessConfig {
   /** This node's name. */
   readonly self: string

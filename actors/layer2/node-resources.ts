@@ -6,10 +6,7 @@ import { parsePrefix, type Prefix, prefixContains } from "../../protocols/prefix
 import type { ActorEnvironment, NetworkInterface } from "../../supervision/environment.ts"
 import { getLinkSubnets } from "./subnets.ts"
 
-/**
- * The maximum number of ARP requests and Neighbor Solicitations that this thread sends per second, on all interfaces
- * together.
- */
+/** The maximum number of ARP requests and Neighbor Solicitations per second, for all interfaces of this thread together. */
 const maxRequestsPerSecond = 3
 const checkIntervalMs = 1000
 /**
@@ -18,10 +15,7 @@ const checkIntervalMs = 1000
  */
 const unsolicitedShare = 2 / 3
 
-/**
- * The lowest allowed limit of ARP and NDP packets per second. A lower limit would block ARP announcements, which take two
- * frames.
- */
+/** The lowest allowed limit of ARP and NDP packets per second. A lower one would block two-frame ARP announcements. */
 export const minArpNdpRateLimit = 3
 
 /** The heartbeat keys and packet rate limits that all interfaces of the layer 2 thread share. The object is mutable. */
@@ -36,10 +30,7 @@ export class SharedLayer2Resources {
   #subnets: readonly { readonly name: string; readonly prefix: Prefix }[] = []
   #nextCheckMs = 0
 
-  /**
-   * Creates the shared resources. `maxPacketsPerSecond` limits ARP and NDP for each switch port; undefined means no
-   * limit.
-   */
+  /** `maxPacketsPerSecond` limits the ARP and NDP packets to each switch port. Undefined means no limit. */
   constructor(clock: ActorEnvironment["clock"], maxPacketsPerSecond: number | undefined) {
     this.#clock = clock
     this.#maxPacketsPerSecond = maxPacketsPerSecond
@@ -86,10 +77,7 @@ export class SharedLayer2Resources {
     )
   }
 
-  /**
-   * Reserves a time for the next check that a Service address answers ARP or NDP, and returns it. All interfaces share one
-   * schedule.
-   */
+  /** Reserves and returns a time for the next ARP or NDP check of a Service address. All interfaces share one schedule. */
   reserveCheckMs(): number {
     this.#nextCheckMs = Math.max(this.#clock.monotonicMs(), this.#nextCheckMs) + checkIntervalMs
     return this.#nextCheckMs

@@ -153,10 +153,7 @@ export class ArpNdpResponder {
     )
   }
 
-  /**
-   * Sends a gratuitous ARP or an unsolicited Neighbor Advertisement. Returns false, without sending, if the send rate
-   * limit is reached.
-   */
+  /** Sends a gratuitous ARP or an unsolicited Neighbor Advertisement. Returns false if the rate limit prevents it. */
   announce(ip: Ip): boolean {
     const frames = this.#protocol.announcement(this.mac, ip)
     if (!this.#setup.resources.trySend("announcement", this.#macText, frames.length)) return false

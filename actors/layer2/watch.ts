@@ -38,8 +38,8 @@ export type LivenessActorReport = Layer2OwnershipEvent | FailureDetectionReport 
 /** Messages from a failure detection actor to its interface actor. */
 export type LivenessActorOutput =
   /**
-   * Reports the addresses that this node has taken over or given up despite the election result. It is sent after each change.
-   * It also acknowledges each `desired` message, by repeating that message's `generation`.
+   * The addresses that this node has taken over or given up despite the election result. Sent after each change, and in reply to
+   * each `desired` message, whose `generation` it repeats.
    */
   | { readonly kind: "overrides"; readonly generation: number; readonly overrides: ElectionOverrides }
   | { readonly kind: "announce"; readonly ips: readonly Ip[]; readonly mode: "burst" | "once" }
@@ -266,10 +266,10 @@ class Watch implements SegmentLivenessEnvironment {
     this.#countWithin(reason === "unauthenticated-heartbeat" ? countIntervalMs : countDelayMs)
   }
 
-  #openSockets(on: LivenessDesiredState): void {
+  #openSockets(desired: LivenessDesiredState): void {
     const { environment, log } = this.#context
     this.#sockets?.close()
-    this.#sockets = new FailureDetectionSockets(on, environment.packets, log, {
+    this.#sockets = new FailureDetectionSockets(desired, environment.packets, log, {
       onClaim: (claim) => this.#runSupervised(() => this.#onClaim(claim)),
       onHeartbeat: (frame) => this.#runSupervised(() => this.#onHeartbeat(frame)),
       onBatchEnd: () => this.#schedule(),
@@ -295,7 +295,7 @@ class Watch implements SegmentLivenessEnvironment {
     this.#timer?.cancel()
     this.#timer = undefined
     if (dueMs === Infinity) return
-    // The extra microsecond keeps a rounded timer from firing before anything is due.
+    // Add a microsecond, so that rounding cannot make the timer fire too early.
     const cancel = this.#context.environment.timers.after(Math.max(0, dueMs - this.nowMs()) + 0.001, () => {
       this.#timer = undefined
       this.#runSupervised(() => {
@@ -345,7 +345,7 @@ class Watch implements SegmentLivenessEnvironment {
   }
 }
 
-/** The actor that runs failure detection (`cluster/liveness`) on one interface. It is also called the watch. */
+/** The actor that detects failed nodes on one interface. It runs the logic in `cluster/liveness`. Its actor kind is `watch`. */
 export const livenessActor: Actor<LivenessActorConfig, Watch, LivenessActorMessage> = {
   kind: "watch",
   start: (config, context) => new Watch(config, context),

@@ -6,9 +6,7 @@ import type { ArpNdpAddressClaim, SegmentLivenessContext } from "./state.ts"
 
 /** A conflict in which another host has recently sent ARP or NDP packets for an address of this node. */
 interface Dispute {
-  /**
-   * The conflicting ARP or NDP packet that this node reacts to at `dueMs`. If no packet is waiting then, the conflict is over.
-   */
+  /** The conflicting ARP or NDP packet to handle at `dueMs`. If there is none at that time, the conflict is over. */
   claim: ArpNdpAddressClaim | undefined
   dueMs: number
   defendedMs: number
@@ -75,8 +73,8 @@ export class AddressConflictHandler {
     const dispute = this.#disputes.get(ip) ?? createDispute()
     if (dispute.claim !== undefined) return
     const nowMs = this.#context.host.nowMs()
-    // A speaker that answers no heartbeats will not give the address up by itself, so defend the address quickly. Wait only 10
-    // ms, so that the two frames of one ARP announcement cause a single reaction.
+    // A speaker that does not answer heartbeats will not give the address up, so defend it quickly. The 10 ms delay lets both
+    // frames of an ARP announcement arrive, so that this node reacts only once.
     const isUnresponsive = name !== undefined && this.#detector.peers.get(name)?.cause !== undefined
     const isUrgent = isUnresponsive && (this.#ownership.getState(ip) === "taken" || !this.#isAhead(name, ip))
     const delayMs = name === undefined || isUrgent ? 10 : graceMs
@@ -115,12 +113,11 @@ export class AddressConflictHandler {
   #onAnnouncement(ip: Ip, name: string): void {
     const peer = this.#detector.peers.get(name)
     const isReplaced = peer?.failure !== undefined && this.#isAhead(name, ip) && this.#ownership.isTakenOver(ip)
-    // The peer announces the address, but no heartbeats arrive from it. The network probably filters them, so the peer is not
-    // really down. A peer whose heartbeats do arrive still counts as failed, because it cannot receive.
+    // If the peer announces the address but its heartbeats do not arrive, it is up, and the network probably filters them. If
+    // they do arrive, the peer can send but not receive, so it still counts as failed.
     if (isReplaced && !peer.isFiltered && this.#context.host.nowMs() - peer.lastSeenMs > speakerPauseToleranceMs) {
       peer.isFiltered = true
-      // Keep sending TCP probes to the peer. Its heartbeats may be missing only because it has just restarted, and it may fail
-      // again.
+      // Keep probing the peer over TCP. Its heartbeats may be missing only because of a restart, and it may fail again.
       this.#detector.forwarding.track(peer)
       this.#ownership.evaluateAll()
     }
@@ -147,8 +144,7 @@ export class AddressConflictHandler {
   /** Handles another speaker's announcement of an address that this node holds. Defends the address by announcing it again. */
   #onContest(dispute: Dispute, { ip, mac }: ArpNdpAddressClaim, by: string, nowMs: number): void {
     const { host, counts, members } = this.#context
-    // If the two nodes exchange no heartbeats, the lower-ranked node does not defend the address, so clients use the
-    // higher-ranked node.
+    // If the two nodes exchange no heartbeats, only the higher-ranked one defends the address, so that clients choose it.
     const isOutranked = this.#isAhead(by, ip) && this.#detector.peers.get(by)?.mac === undefined
     const defended = !isOutranked && dispute.defences++ < maxDefences
     counts.contests++

@@ -35,10 +35,7 @@ export interface FailureDetectorListener {
   onAck(ack: Heartbeat): void
   /** Called when a peer has appeared, failed or recovered. */
   onPeerChange(peer: MonitoredPeer): void
-  /**
-   * Called when this node is reachable again after it was isolated or declared down. Clients may have switched to another
-   * node.
-   */
+  /** Called when this node is back after it was isolated or declared down. Clients may have switched to another node. */
   onRejoin(): void
 }
 
@@ -49,13 +46,13 @@ export interface FailureDetectorOptions {
    */
   readonly session: number
   /**
-   * The offset between the wall clock and the monotonic clock. All nodes use it to send their heartbeat pings at the same
-   * moment, so that each node wakes up only once per interval.
+   * The offset between the wall clock and the monotonic clock. Heartbeat pings are aligned to the wall clock, so that all nodes
+   * ping at the same moment and wake up only once per interval.
    */
   readonly clockOffsetMs: number
 }
 
-/** Heartbeat acks and requests to confirm a peer's failure are ignored when they are older than this. */
+/** The maximum age of a heartbeat ack, or of a request to confirm a peer's failure. Older ones are ignored. */
 const maxAgeMs = 2000
 const portProbeIntervalMs = 10_000
 
@@ -79,10 +76,7 @@ export class FailureDetector {
   #subjects: readonly MonitoredPeer[] = []
   /** The peers that monitor this node. */
   #monitors: readonly MonitoredPeer[] = []
-  /**
-   * True if no peer was answering heartbeats when this thread was paused. This node then treats the next ack as a sign that it
-   * has reconnected to the network.
-   */
+  /** True if no peer was answering when this thread was paused. The next ack then shows that this node is connected again. */
   #wasIsolatedBeforePause = false
   #nextRoundMs = Infinity
   #nextHelloMs = 0
@@ -116,8 +110,8 @@ export class FailureDetector {
   }
 
   /**
-   * Returns true if heartbeats reliably show whether the member is up. This requires that at least one monitored peer answers.
-   * It is false if the member's heartbeats are filtered, or if the member sends heartbeats but does not answer any.
+   * Returns true if heartbeats reliably show whether the member is up. They do not if no monitored peer answers, if the network
+   * filters the member's heartbeats, or if the member can send but not receive.
    */
   covers(name: string): boolean {
     const peer = this.peers.get(name)
@@ -131,8 +125,8 @@ export class FailureDetector {
     for (const peer of this.peers.values()) {
       const member = members.get(peer.name)
       const hasChanged = member?.state !== before.get(peer.name)?.state
-      // Forget a peer that gossip no longer lists as alive, unless this node pings it. Without pings, the stored state would
-      // become stale. If the peer is running after all, its next discovery broadcast adds it again.
+      // Forget a peer that is no longer alive in gossip and that this node does not ping, because its state would become stale.
+      // If the peer is still running, its next discovery broadcast adds it again.
       const isUnwatched =
         member?.state !== "alive" && hasChanged && peer.failure === undefined && !this.#isRelevant(peer)
       if (!config.liveness || isUnwatched || (member === undefined && !peer.isResponsive)) {
@@ -191,10 +185,7 @@ export class FailureDetector {
     this.#pingDeferred()
   }
 
-  /**
-   * Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other messages could be
-   * replayed.
-   */
+  /** Handles an authenticated heartbeat. Only an ack proves that the sender is alive, because other kinds can be replayed. */
   receive(message: Heartbeat): void {
     const { self } = this.#context.config
     if (message.from === self || (message.to !== "" && message.to !== self)) return
@@ -209,8 +200,7 @@ export class FailureDetector {
     if (peer.cause !== undefined) this.probe(peer.name)
     else if (message.kind === "hello") peer.helloMs = peer.lastSeenMs
     else if (message.kind === "alert") this.#onAlert(peer, message.suspects)
-    // None of the monitored peers answers. Ping the sender of this heartbeat: its ack would show that this node's own link
-    // works.
+    // No monitored peer answers. Ping the sender of this heartbeat, because its ack would prove that this node's link works.
     else if (!this.#subjects.some((subject) => subject.isResponsive)) this.probe(peer.name)
   }
 
@@ -219,8 +209,8 @@ export class FailureDetector {
     const { host, members } = this.#context
     const member = members.get(name)
     if (peer === undefined || member === undefined) return
-    // The TCP probe shows that the peer's kernel is running, but the reply may have come through another segment. Count the
-    // reply only if the probe used this segment, or if the peer's speaker process has crashed.
+    // The reply shows that the peer's kernel is running, but not that it is reachable on this segment. Count the reply only if
+    // the probe used this segment, or if its speaker process has crashed.
     const hasCrashed = result === "refused" || peer.failure?.cause === "process-dead"
     if (hasCrashed || host.isNeighbor(member.address)) peer.kernelSeenMs = host.nowMs()
     if (result === "accepts" && !peer.isPortOpen) {
@@ -230,7 +220,7 @@ export class FailureDetector {
     if (peer.suspicion !== undefined && peer.suspicion.pings > 2) peer.suspicion.port = result
     if (result === "refused" && peer.isFiltered && peer.failure?.cause !== "process-dead") {
       peer.isFiltered = false
-      peer.failure = { cause: "process-dead", reasons: ["its gossip port refuses connections"] }
+      peer.failure = { cause: "process-dead", reasons: [`${name} refuses gossip connections`] }
       this.#listener.onPeerChange(peer)
     }
   }
@@ -238,8 +228,7 @@ export class FailureDetector {
   #pingRound(nowMs: number): void {
     this.#nextRoundMs = nowMs + heartbeatIntervalMs - ((nowMs + this.#options.clockOffsetMs) % heartbeatIntervalMs)
     for (const peer of this.#subjects) this.#ping(peer)
-    // Ping each peer that monitors this node and has sent a discovery broadcast (hello). A peer that has just started learns of
-    // this node from the ping.
+    // Ping the peers that monitor this node and have sent a new discovery broadcast, so that they discover this node too.
     for (const peer of this.#monitors) if (peer.helloMs > peer.pingedMs) this.#defer(peer)
     const queried = [...this.#listener.listQueriedPeers()].flatMap((name) => this.peers.get(name) ?? [])
     for (const peer of queried.sort((a, b) => a.pingedMs - b.pingedMs).slice(0, heartbeatMonitorsPerNode))
@@ -377,8 +366,8 @@ export class FailureDetector {
     const { suspicion } = peer
     if (suspicion === undefined || suspicion.confirmation !== undefined) return
     if (this.#subjects.includes(peer)) this.#ping(monitor)
-    // Of the nodes that do not monitor the peer, only those that would take over its addresses ask for confirmation.
-    // Otherwise the nodes that reported the failure would be flooded with pings.
+    // This node does not monitor the peer. It asks for confirmation only if it would take over one of the peer's addresses, so
+    // that the reporting nodes are not flooded with pings.
     else if (this.#listener.isNextAfter(peer.name)) {
       suspicion.monitors = [...(suspicion.monitors ?? []), monitor].slice(-heartbeatMonitorsPerNode)
       this.#probePort(peer)
@@ -397,8 +386,7 @@ export class FailureDetector {
   /** Pings a suspected peer again, and declares it down when it has been silent long enough and the failure is confirmed. */
   #investigate(peer: MonitoredPeer, suspicion: SuspectedPeerState, nowMs: number): void {
     if (suspicion.hasLinkTestFailed === true && this.#context.host.receivedMs() >= (suspicion.linkTestMs ?? 0)) {
-      // This node's own link was down and is back, so the peer's silence proves nothing. The peer may have taken over its
-      // addresses.
+      // This node's own link was down, so the peer's silence proves nothing. The peer may have taken over this node's addresses.
       this.#resetSuspicions()
       return this.#listener.onRejoin()
     }
@@ -423,7 +411,7 @@ export class FailureDetector {
     const cause = suspicion.cause ?? (canAdopt ? suspicion.confirmation?.cause : undefined)
     const confirmation = cause && this.#findConfirmation(peer, suspicion, evidence)
     if (cause !== undefined && confirmation !== undefined) {
-      const missed = `${evidence.missedPings} heartbeats were not answered in ${Math.round(evidence.silentMs)} ms`
+      const missed = `${peer.name} missed ${evidence.missedPings} heartbeats in ${Math.round(evidence.silentMs)} ms`
       peer.failure = { cause, reasons: [missed, confirmation] }
       peer.downCount = (peer.downCount % 255) + 1
       this.#endSuspicion(peer)
@@ -458,14 +446,14 @@ export class FailureDetector {
   ): string | undefined {
     const { host, members } = this.#context
     const { cause, confirmation, linkTestMs } = suspicion
-    if (confirmation !== undefined) return `${confirmation.by} cannot reach that node either`
+    if (confirmation !== undefined) return `${confirmation.by} cannot reach ${peer.name} either`
     const member = members.get(peer.name)
-    if (member?.state !== "alive") return "that node is not a live gossip member"
+    if (member?.state !== "alive") return `${peer.name} is not a live gossip member`
     const isOnlyPeer = this.#ring.length === 1 && this.#ring[0] === peer && peer.ackedMs > -Infinity
     if (cause !== "process-dead" && !(isOnlyPeer && silentMs >= speakerPauseToleranceMs)) return undefined
     // Test this node's own link first, because a node that cannot receive must not take addresses over.
     if (linkTestMs !== undefined && host.receivedMs() >= linkTestMs)
-      return "the local link works, because other hosts answer on it"
+      return "this node's own link works, because it receives ARP or NDP packets"
     if (
       linkTestMs === undefined ||
       host.nowMs() - linkTestMs >= Math.max(speakerPauseToleranceMs, timeoutMs, silentMs / 8)

@@ -49,10 +49,7 @@ export class FailedSpeakerTrafficMonitor {
     peer.isFiltered = false
   }
 
-  /**
-   * Sends a TCP probe to each failed peer that may still forward traffic. Returns the peers that are no longer probed from now
-   * on.
-   */
+  /** Sends a TCP probe to each failed peer that may still forward traffic. Returns the peers that it has stopped probing. */
   tick(): readonly MonitoredPeer[] {
     const { host, members } = this.#context
     const nowMs = host.nowMs()

@@ -34,18 +34,12 @@ export class HeartbeatSendQueue {
     return this.#queues.high.size + this.#queues.normal.size === 0 ? Infinity : this.#emptyMs + frameIntervalMs
   }
 
-  /**
-   * The time at which the token bucket is almost full. Low-priority pings wait until then, so that they never delay regular
-   * heartbeats.
-   */
+  /** When the token bucket is almost full. Low-priority pings wait until then, so that they never delay regular heartbeats. */
   get spareMs(): number {
     return this.#emptyMs + (maxHeartbeatBurstFrames - 1) * frameIntervalMs
   }
 
-  /**
-   * Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit, it is queued. If the queue is full, it is dropped and
-   * counted.
-   */
+  /** Sends a heartbeat to `mac`, or broadcasts it. Above the rate limit it is queued, or dropped if the queue is full. */
   send(message: Heartbeat, mac: string | undefined, priority: "high" | "normal"): void {
     if (this.dueMs === Infinity && this.#takeToken()) return this.#host.send([message], mac)
     const queue = this.#queues[priority]

@@ -19,10 +19,7 @@ import type { ElectionOverrides, SegmentLivenessContext, AddressElectionRank } f
 /** The state of an address that this node answers for or has given up. An address for which it is only a standby has no entry. */
 type Entry =
   | Active
-  /**
-   * This node has given the address up to the node `holder`. It does not answer ARP or NDP for the address while the heartbeats
-   * of `holder` confirm that `holder` does.
-   */
+  /** This node has given the address up to the node `holder`, for as long as heartbeats confirm that `holder` answers for it. */
   | { readonly state: "yielded"; readonly holder: string; readonly sinceMs: number; isReported?: true }
   /** This node has given up the address because of an address conflict. */
   | { readonly state: "ceased" }
@@ -51,10 +48,7 @@ interface HandOver {
   successor?: { readonly to?: string; readonly mac: string; readonly afterMs: number }
 }
 
-/**
- * How long the old owner of an address keeps answering after the new owner has started, so that no ARP or NDP request is
- * lost.
- */
+/** How long an address's old owner keeps answering after the new owner has started, so that no ARP or NDP request is lost. */
 const overlapMs = 50
 /** How long a series of gratuitous announcements counts as still running. No new series is needed during this time. */
 const burstMs = 3000
@@ -85,7 +79,7 @@ export class AddressOwnershipTracker {
   }
   /** When to send the second gratuitous announcement for each address that was passed to `reclaim`. */
   readonly #repeats = new Map<Ip, number>()
-  /** Peers whose failure or recovery changes what this node answers for. */
+  /** The peers whose failure or recovery changes which addresses this node answers ARP or NDP for. */
   #dependencies = new Set<string>()
   #previousDependencies = new Set<string>()
 
@@ -133,10 +127,7 @@ export class AddressOwnershipTracker {
       .some(({ ahead }) => ahead.includes(name) && ahead.every((each) => each === name || isOut(each)))
   }
 
-  /**
-   * Adds or replaces an election result. `wasAnswered` is true if the interface answered for the address before this actor
-   * started.
-   */
+  /** Stores an election result. `wasAnswered` is true if the interface answered for the address before this actor started. */
   upsert(watched: AddressElectionRank, wasAnswered: boolean): void {
     if (wasAnswered && !this.table.has(watched.ip)) this.#set(watched.ip, { state: "own", announcedMs: -Infinity })
     this.table.set(watched.ip, watched)
@@ -150,8 +141,7 @@ export class AddressOwnershipTracker {
   evaluateAll(): void {
     this.#previousDependencies = this.#dependencies
     this.#dependencies = new Set()
-    // Without peers, as on a Pod's interface, there is no node to take over from. Then skip the addresses for which this node
-    // is only a standby.
+    // Without peers, as on a Pod's interface, there is no node to take over from, so skip the standby addresses.
     for (const ip of (this.#detector.peers.size === 0 ? this.#entries : this.table).keys()) this.evaluate(ip)
     this.#previousDependencies.clear()
     for (const name of this.queries.keys()) if (!this.#isReachable(name)) this.queries.delete(name)
@@ -317,8 +307,8 @@ export class AddressOwnershipTracker {
   }
 
   /**
-   * Sends gratuitous announcements for an address that a peer has released. This node may have withheld them so that clients
-   * stay with a failed node that still forwards traffic. That is now pointless, because the clients have switched to the peer.
+   * Announces an address that a peer has released. This node may have stayed silent to keep clients on a failed node that still
+   * forwards traffic. The clients have since switched to the peer, so there is no reason to stay silent.
    */
   #onReleased(ip: Ip): void {
     const { peers, forwarding } = this.#detector
@@ -370,10 +360,7 @@ export class AddressOwnershipTracker {
     if (entry.state === "taken") this.#context.host.announce(ip, "burst")
   }
 
-  /**
-   * Starts answering ARP or NDP for the address. There is one exception: a higher-ranked node that gossip lists as dead may
-   * still answer heartbeats. This node then leaves the address to that node.
-   */
+  /** Starts answering for the address, unless a higher-ranked node is dead in gossip but still answers heartbeats. */
   #succeed(
     { ip, role, ahead }: AddressElectionRank,
     from: string | undefined,

@@ -61,17 +61,12 @@ export class MonitoredPeer {
    * up.
    */
   isFiltered = false
-  /**
-   * True if the peer's gossip port has accepted a connection, so that a refusal or a timeout is evidence of a failure.
-   */
+  /** True if the peer's gossip port has accepted a connection. Only then is a refusal or a timeout evidence of a failure. */
   isPortOpen = false
   nextPortProbeMs = 0
   /** When a TCP probe of the gossip port last showed that the peer's kernel is running, even if its speaker has failed. */
   kernelSeenMs = -Infinity
-  /**
-   * How often this node has declared the peer down, modulo 256. `remoteDownCount` is how often the peer has declared
-   * this node down.
-   */
+  /** How often this node has declared the peer down. It wraps from 255 to 1. `remoteDownCount` counts the reverse. */
   downCount = 0
   remoteDownCount = 0
   readonly #roundTripsMs: number[] = []

@@ -25,10 +25,7 @@ export class ArpNdpReachabilityChecker {
   readonly #ownership: AddressOwnershipTracker
   #samples: Iterator<Ip, undefined> | undefined
   #nextSampleMs = 0
-  /**
-   * The peer whose addresses this node checks, with the numbers of ARP or NDP requests that were sent and that went
-   * unanswered.
-   */
+  /** The peer whose addresses this node checks, and the numbers of ARP or NDP requests that were sent and left unanswered. */
   #subject: { readonly name: string; sampledMs: number; requests: number; misses: number } | undefined
   readonly #unanswered = new Map<Ip, { readonly sinceMs: number; readonly misses: number }>()
 
@@ -75,14 +72,14 @@ export class ArpNdpReachabilityChecker {
     }
     const subject = this.#subject
     subject.sampledMs = host.nowMs()
-    // Check two addresses in turn: the one in the peer's heartbeat ack, and the oldest one that got no ARP or NDP reply. If the
-    // peer replies for no address at all, check only the first.
+    // Alternate between the address that the peer named in its ack and the oldest address that got no ARP or NDP reply. If the
+    // peer replies for no address at all, check only the address that it named.
     const [oldest = sample] = this.#unanswered.keys()
     const ip = subject.requests++ % 2 === 0 && subject.misses < minMisses ? oldest : sample
     const { sinceMs = host.nowMs(), misses = 0 } = this.#unanswered.get(ip) ?? {}
     if (host.resolve(ip, misses === 0 ? mac : undefined) !== "sent") return
     subject.misses++
-    // Ask the peer whether it still owns the unanswered address, because the address may have moved.
+    // An address that gets no reply may have moved to another node. Ask the peer whether it still owns the address.
     if (this.#unanswered.has(oldest)) this.#ownership.query(from, oldest)
     this.#unanswered.delete(ip)
     if (this.#unanswered.size >= maxUnanswered) this.#unanswered.delete(oldest)

@@ -153,10 +153,7 @@ export class SegmentLivenessMonitor {
   }
 }
 
-/**
- * A cache of the members by name, for each member array. All interfaces of a node get the same array, and share the
- * index.
- */
+/** Caches the members by name for each member array. All interfaces of a node get the same array, so they share one map. */
 const indexes = new WeakMap<SegmentLivenessConfig["members"], SegmentLivenessContext["members"]>()
 
 function indexByName(members: SegmentLivenessConfig["members"]): SegmentLivenessContext["members"] {

@@ -14,10 +14,7 @@ export interface PeerSilenceEvidence {
   readonly silentMs: number
   /** Ack timeout for this peer. */
   readonly timeoutMs: number
-  /**
-   * The result of a TCP connection attempt to the peer's gossip port. It is always `unknown` if the port never accepted a
-   * connection while the peer was still answering.
-   */
+  /** The result of a TCP probe of the peer's gossip port. `unknown` if the port has not been seen to accept a connection. */
   readonly port: "unknown" | "no-answer" | "accepts" | "refused"
   /** Whether the peer has ever been seen on this segment. */
   readonly wasSeen: boolean
@@ -45,10 +42,10 @@ export function diagnosePeerFailureCause(evidence: PeerSilenceEvidence): NodeFai
 
 const causes: Readonly<Record<NodeFailureCause, string>> = {
   "process-dead": "its speaker has died",
-  "node-gone": "its node is unreachable on the network",
-  "heartbeat-timeout": "its speaker has stopped answering heartbeats on this network",
-  "not-on-segment": "its speaker has not been seen on this network",
-  released: "it no longer answers for the address",
+  "node-gone": "the replaced node is unreachable",
+  "heartbeat-timeout": "its speaker has stopped answering heartbeats on this segment",
+  "not-on-segment": "no heartbeat from its speaker has arrived on this segment",
+  released: "its speaker no longer answers ARP or NDP for the address",
 }
 
 /** Describes why a node lost an address to another node, as a clause for Kubernetes Events and the address history. */

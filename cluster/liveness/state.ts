@@ -6,10 +6,7 @@ export interface SegmentLivenessConfig {
   readonly self: string
   /** MAC of this node's interface on the segment. */
   readonly mac: string
-  /**
-   * The other speakers. Passing a different array object, even with equal content, makes the segment re-evaluate every
-   * address.
-   */
+  /** The other speakers. Every address is re-evaluated whenever this is a new array, even one with the same content. */
   readonly members: readonly SegmentGossipMember[]
   readonly addresses: readonly AddressElectionRank[]
   /**
@@ -48,10 +45,7 @@ export interface AddressElectionRank {
   readonly ahead: readonly string[]
   /** The higher-ranked nodes that would announce the address only on other interfaces, according to their L2Advertisements. */
   readonly elsewhere?: readonly string[]
-  /**
-   * The nodes that would outrank this node if node drains and the `sticky` election policy were ignored. A node with outdated
-   * gossip data may still compute this ranking.
-   */
+  /** The nodes that outrank this one if drains and the `sticky` policy are ignored, as a node with stale gossip may do. */
   readonly aheadWithStaleGossip?: readonly string[]
 }
 
@@ -83,10 +77,7 @@ export interface SegmentLivenessEnvironment {
   testLink(nodeAddress: Ip): void
   /** Returns when the last ARP or NDP packet arrived on the interface. */
   receivedMs(): number
-  /**
-   * Reserves a time for the next check that a Service address answers ARP or NDP, and returns it. All interfaces share one
-   * schedule.
-   */
+  /** Reserves and returns a time for the next ARP or NDP check of a Service address. All interfaces share one schedule. */
   reserveCheckMs(): number
   /** Sends gratuitous ARP or an unsolicited advertisement: once, or repeated as for a new address. */
   announce(ip: Ip, mode: "burst" | "once"): void
@@ -120,10 +111,7 @@ export interface ElectionOverrides {
   readonly unannounced?: ReadonlySet<Ip>
   /** The addresses that this node does not answer for, although it is elected. */
   readonly yielded: ReadonlySet<Ip>
-  /**
-   * The addresses that this node still answers for, without gratuitous announcements, until their new owner starts. Absent if
-   * empty.
-   */
+  /** The addresses that this node answers for, but no longer announces, until their new owner starts. Absent if empty. */
   readonly handingOver?: ReadonlySet<Ip>
 }
 
@@ -192,10 +180,7 @@ export type LivenessEvent =
       readonly mac: string
       readonly answer: "defended" | "ceased"
     }
-  /**
-   * This node has stopped answering for an address, because the newly elected node has announced it or the hand-over timed
-   * out.
-   */
+  /** This node has stopped answering for an address, because the new owner has announced it or the hand-over timed out. */
   | {
       readonly kind: "handed-over"
       readonly ip: Ip

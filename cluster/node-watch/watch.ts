@@ -57,9 +57,8 @@ const perNodeMs = 250
 const withHeartbeatsEveryMs = 5_000
 const silenceIntervalMs = 1_000
 /**
- * For `forMs` after a node has stopped answering, the pause between rounds of probes is only `pauseMs`. That period covers an
- * etcd leader election, which delays reports to the controller. The controller trusts a delayed report only if a newer one
- * confirms it.
+ * Probe faster just after a node has stopped answering: for `forMs`, rounds are only `pauseMs` apart. An etcd leader election can
+ * delay reports to the controller, which trusts a delayed report only if a newer one confirms it.
  */
 const newSilence = { forMs: 4_000, pauseMs: 100 }
 /** The duration of a node's silence after which probing slows down. Kubernetes has noticed the failure by then. */
@@ -67,10 +66,7 @@ const longSilentMs = 60_000
 const longSilenceIntervalMs = 15_000
 /** The interval of full rounds of probes, which include nodes that have never answered. */
 const fullRoundIntervalMs = 60_000
-/**
- * The tolerated lateness of a probe round's timeout. If the timeout fires later, this process was probably paused, so missing
- * answers are ignored.
- */
+/** If a probe timeout fires more than this late, this process was probably paused, so missing answers are ignored. */
 const maxLatenessMs = 100
 
 /** The initial probe schedule, before any other node is known. */
@@ -83,8 +79,8 @@ export const initialNodeProbeSchedule: NodeProbeSchedule = {
 }
 
 /**
- * Sets the nodes to probe. `existingNodes` lists the nodes whose time of last answer is kept, even if they are not probed now.
- * Such a node is then still reported if it recovers and fails again before its next probe.
+ * Sets the nodes to probe. The time of the last answer is kept for all `existingNodes`, including those that are not probed now.
+ * Such a node can then be reported if it recovers and fails again before its next probe.
  */
 export function setNodesToProbe(
   schedule: NodeProbeSchedule,

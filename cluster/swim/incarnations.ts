@@ -7,17 +7,14 @@ import type { IncarnationRateLimit, SwimNode, SwimState } from "./state.ts"
 
 /** The highest incarnation that is sent or accepted. memberlist would wrap to 0 and then be ignored. */
 export const maxIncarnation = 0xffff_0000
-/**
- * The highest incarnation number that is accepted for a node whose previous number is unknown, including this node after a
- * restart.
- */
+/** The highest incarnation number accepted for a node whose previous one is unknown, such as this node after a restart. */
 const maxInitialIncarnation = 0x8000_0000
 /** The maximum accepted growth of a node's incarnation number per second. At this rate, 2³¹ increments take eight months. */
 const perSecond = 100
 const burst = 1000
 /**
- * A safety margin for this node's own incarnation number. This node's limit for that number is lower than the limit of other
- * members by this amount. Other members therefore still accept the increased number when this node refutes a suspicion.
+ * This node limits its own incarnation number to this much below what other members accept. They therefore still accept the
+ * higher number with which this node refutes a suspicion.
  */
 const reserve = 500
 
@@ -37,9 +34,8 @@ export function consumeIncarnationRateLimit(
 }
 
 /**
- * Returns the highest incarnation number that this node accepts for the node `name`. `isVerified` is true if the number arrived
- * on a TCP connection that this node opened to a trusted source. The trusted source is the node `name` itself. For this node's
- * own number, it is a configured peer.
+ * Returns the highest incarnation number that this node accepts for the node `name`. `isVerified` is true if this node fetched
+ * the number over TCP, either from the node `name` or, for its own number, from a configured peer.
  */
 export function computeMaxIncarnation(
   { name: self }: Pick<SwimState, "name">,

@@ -129,14 +129,14 @@ function isPlausible(
     return false
   }
   if (incarnation <= computeMaxIncarnation(draft, node, draft.nodes.get(node), isVerified, nowMs)) return true
-  const detail = `${message.kind} message for ${node} has the implausibly high incarnation number ${incarnation}`
+  const detail = `the gossip ${message.kind} message about ${node} has an implausibly high incarnation number (${incarnation})`
   context.effects.push({ kind: "refused", reason: "incarnation-too-high", detail, node })
   return false
 }
 
 /**
- * Merges the member list that another node sent in a push/pull (full state exchange). A node that is listed as dead is only
- * marked as suspect, so that it can still prove to be alive. `remote` is set if this node started the exchange.
+ * Merges the member list that another node sent in a push/pull. A node listed as dead is only marked as suspect, so that it can
+ * refute that. `remote` is set if this node started the exchange.
  */
 export function mergeRemoteMemberList(
   context: SwimStepContext,
@@ -161,7 +161,11 @@ export function mergeRemoteMemberList(
         onSuspectMessage(context, { kind: "suspect", node: name, from: self, incarnation }, isVerified)
         break
       case undefined:
-        rejectGossipMessage(context, "unexpected-message", `unknown state ${state} for node ${name}`)
+        rejectGossipMessage(
+          context,
+          "unexpected-message",
+          `a received member list has the unknown state ${state} for node ${name}`,
+        )
     }
   }
 }
@@ -176,7 +180,7 @@ function refute(context: SwimStepContext, self: SwimNode, accusation: number): v
   adjustSwimHealthScore(context, 1)
   storeNode(context, node)
   const { name, addr, port, meta, vsn, incarnation } = node
-  // As in memberlist, queue the broadcast under this node's address, so that it does not replace one queued under its name.
+  // As in memberlist, key the broadcast by this node's address, so that it does not replace a queued broadcast keyed by its name.
   broadcast(context, formatNodeAddress(addr), { kind: "alive", node: name, addr, port, meta, vsn, incarnation })
 }
 
@@ -208,7 +212,7 @@ function leaveTemporarily(context: SwimStepContext): void {
   rejectGossipMessage(
     context,
     "incarnations-used-up",
-    `this node leaves the gossip cluster for ${Math.round(awayMs / 1000)} s`,
+    `this node is leaving the gossip cluster for ${Math.round(awayMs / 1000)} s to reset its incarnation number`,
   )
   draft.leaving = "away"
   onDeadMessage(context, { kind: "dead", node: draft.name, from: draft.name, incarnation: draft.incarnation })

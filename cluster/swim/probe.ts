@@ -172,7 +172,7 @@ export function onGossipPing(context: SwimStepContext, ping: GossipPing, from: G
     return rejectGossipMessage(
       context,
       "not-for-me",
-      `received a ping for another node (${ping.node}) from ${from.address}`,
+      `${from.address} sent this node a gossip ping that is addressed to ${ping.node}`,
     )
   sendWithPiggybackedGossip(context, getReplyEndpoint(ping, from), {
     kind: "ack",
@@ -192,7 +192,7 @@ export function onIndirectPing(context: SwimStepContext, request: GossipIndirect
     return rejectGossipMessage(
       context,
       "bad-address",
-      `invalid target address in an indirect ping from ${from.address}`,
+      `${from.address} sent an indirect gossip ping with an invalid target address`,
     )
   if (draft.relays.size >= swimLimits.relays) return rejectGossipMessage(context, "relays-full", from.address)
   const { probeTimeoutMs } = draft.settings

@@ -13,7 +13,7 @@ export interface SwimSettings {
    */
   readonly suspicionMult: number
   readonly suspicionMaxTimeoutMult: number
-  /** The exclusive upper bound of this node's health score. Each probe may take the probe interval multiplied by (score + 1). */
+  /** The health score stays below this value. A probe may take up to (score + 1) probe intervals. */
   readonly awarenessMaxMultiplier: number
   readonly gossipIntervalMs: number
   readonly gossipNodes: number

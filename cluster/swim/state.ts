@@ -48,10 +48,7 @@ export interface SwimSuspicion {
   readonly k: number
   /** The member that raised the suspicion, then those that confirmed it. */
   readonly accusers: readonly string[]
-  /**
-   * The time of the suspected node's last state change, recorded when the suspicion began. If the node's state has changed
-   * again since then, the suspicion is obsolete.
-   */
+  /** When the suspected node's state last changed, as of the start of the suspicion. A later change cancels the suspicion. */
   readonly changedMs: number
 }
 

@@ -35,10 +35,7 @@ type Draft = Omit<
   exchanges: Map<string, GossipStreamPurpose>
 }
 
-/**
- * The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects collected so
- * far.
- */
+/** The context in which the SWIM state machine handles one event: a mutable copy of the state, and the effects so far. */
 export interface SwimStepContext {
   readonly draft: Draft
   readonly effects: SwimEffect[]
@@ -146,10 +143,7 @@ export const swimNodeStatesByCode = ["alive", "suspect", "dead", "left"] as cons
 export const listPushPullMemberEntries = (context: SwimStepContext): PushPullMemberEntry[] =>
   [...context.draft.nodes.values()].map(toPushPullNode)
 
-/**
- * Caches each node's entry in the member list that is sent to other nodes. An unchanged list then consists of the same objects,
- * and is cheap to detect.
- */
+/** Caches each node's push/pull entry, so that an unchanged member list can be recognized by object identity. */
 const entries = new WeakMap<SwimNode, PushPullMemberEntry>()
 function toPushPullNode(node: SwimNode): PushPullMemberEntry {
   const { name, addr, port, meta, vsn, incarnation, state } = node

@@ -86,7 +86,11 @@ export function onGossipStreamRequest(context: SwimStepContext, exchange: string
   } else {
     context.effects.push({ kind: "close", exchange })
     if (message.kind === "ping")
-      rejectGossipMessage(context, "not-for-me", `received a TCP gossip ping for another node (${message.node})`)
+      rejectGossipMessage(
+        context,
+        "not-for-me",
+        `this node received a TCP gossip ping that is addressed to ${message.node}`,
+      )
   }
 }
 

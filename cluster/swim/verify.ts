@@ -12,10 +12,7 @@ import {
 
 type Target = Pick<SwimNode, "addr" | "port">
 
-/**
- * The grace period at the end of a check of whether a member responds. Node.js runs timers before it reads sockets, so a busy
- * thread needs this time to read an ack that has already arrived.
- */
+/** Extra time for an on-demand ping. Node.js runs timers before it reads sockets, so an ack may have arrived but be unread. */
 const readMs = 5
 
 /**

@@ -57,10 +57,7 @@ export interface SplitBrainWitnessClaim {
 
 /** Messages to the witness actor. */
 export type SplitBrainWitnessCommand =
-  /**
-   * Sets the addresses that this node announces (`claim`), and those it has given up because the witness showed a conflict
-   * (`watch`).
-   */
+  /** Sets the addresses to `claim`, which this node announces, and those to `watch`, which it gave up after a conflict. */
   | {
       readonly kind: "announced"
       readonly macs: readonly string[]

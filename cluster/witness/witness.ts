@@ -44,10 +44,7 @@ interface WitnessState {
   /** Addresses whose claims must be released, because this node no longer announces them. */
   readonly released: ReadonlySet<string>
   readonly inFlight: { readonly exchange: number; readonly requests: readonly SplitBrainWitnessRequest[] } | undefined
-  /**
-   * True if the announced addresses changed while a request to the witness was pending. Another request then follows
-   * immediately.
-   */
+  /** True if the announced addresses changed during a request to the witness. Another request then follows immediately. */
   readonly isDirty: boolean
   readonly exchanges: number
   readonly failuresInARow: number
@@ -208,7 +205,7 @@ function onFailure(state: WitnessState, reason: string, context: Self): WitnessS
   context.timers.set("due", pauseMs * jitter, { kind: "due" })
   if (state.up !== false) {
     const fields = { op: "witness", witness: config.store.displayUrl, error: reason }
-    context.log.warn("the split-brain witness is unreachable; announcements continue without it", fields)
+    context.log.warn("the split-brain witness is unreachable, so this node announces its addresses without it", fields)
   }
   const isExpired = failuresInARow * renewEveryMs >= ttlMs
   const counts = { ...state.counts, failures: state.counts.failures + 1 }

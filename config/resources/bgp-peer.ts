@@ -10,7 +10,7 @@ export const bgpPeerSchema = objectSchema(
   {
     bfdProfile: stringSchema("Name of the BFDProfile that monitors the session. If empty, BFD is off."),
     connectTime: stringSchema({
-      description: "Delay before connecting again, as a duration of whole seconds.",
+      description: "Time between BGP connection attempts, in whole seconds, such as 10s.",
       "x-kubernetes-validations": [
         celRule(
           "duration(self).getSeconds() >= 1 && duration(self).getSeconds() <= 65535",
@@ -23,11 +23,11 @@ export const bgpPeerSchema = objectSchema(
       ],
     }),
     disableMP: booleanSchema({
-      description: "Deprecated, without effect: see dualStackAddressFamily.",
+      description: "This field is deprecated and has no effect. See dualStackAddressFamily.",
       default: false,
     }),
     dualStackAddressFamily: booleanSchema({
-      description: "Carry IPv4 and IPv6 routes over this one session.",
+      description: "If true, this BGP session carries both IPv4 and IPv6 routes.",
       default: false,
     }),
     dynamicASN: enumSchema({
@@ -35,9 +35,9 @@ export const bgpPeerSchema = objectSchema(
       description:
         "Use instead of peerASN. With internal, the peer's AS number must equal myASN. With external, it must differ.",
     }),
-    ebgpMultiHop: booleanSchema("The peer is more than one hop away."),
+    ebgpMultiHop: booleanSchema("If true, the eBGP peer may be more than one hop away."),
     enableGracefulRestart: booleanSchema({
-      description: "The peer keeps the node's routes while a session restarts (RFC 4724). Cannot be changed.",
+      description: "If true, the peer keeps the node's routes during a restart (RFC 4724). This field is immutable.",
       "x-kubernetes-validations": [
         celRule("self == oldSelf", "EnableGracefulRestart cannot be changed after creation"),
       ],
@@ -45,13 +45,13 @@ export const bgpPeerSchema = objectSchema(
     holdTime: stringSchema("BGP hold time to offer (RFC 4271), as a duration such as 90s."),
     interface: stringSchema("The node's interface for unnumbered BGP (RFC 8950). Use it instead of peerAddress."),
     keepaliveTime: stringSchema("BGP keepalive interval, as a duration such as 30s."),
-    localASN: asnField("AS number to show to this peer instead of myASN.", 1),
+    localASN: asnField("Local AS number to present to this peer in place of myASN.", 1),
     myASN: asnField("Local AS number."),
     nodeSelectors: labelSelectorListSchema("Selects the nodes that connect to this peer. If empty, all nodes do."),
     password: stringSchema("TCP MD5 password (RFC 2385)."),
     passwordSecret: objectSchema(
       {
-        description: "Secret of type kubernetes.io/basic-auth whose key password holds the TCP MD5 password.",
+        description: "A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.",
         "x-kubernetes-map-type": "atomic",
       },
       {
@@ -63,8 +63,8 @@ export const bgpPeerSchema = objectSchema(
     peerAddress: stringSchema("Address of the peer."),
     peerPort: integerSchema({ minimum: 1, maximum: 16384, default: 179, description: "TCP port of the peer." }),
     routerID: stringSchema("BGP identifier to send."),
-    sourceAddress: stringSchema("Local address of the session."),
-    vrf: stringSchema("Linux VRF of the node in which the session runs."),
+    sourceAddress: stringSchema("Source IP address of the BGP session."),
+    vrf: stringSchema("Name of the Linux VRF in which the BGP session runs."),
   },
   ["myASN"],
 )

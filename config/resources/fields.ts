@@ -14,7 +14,7 @@ export const labelSelectorSchema = (description: string) =>
             key: stringSchema("The label's key."),
             operator: stringSchema("In, NotIn, Exists or DoesNotExist."),
             values: arraySchema(stringSchema(), {
-              description: "For In and NotIn, at least one value. For Exists and DoesNotExist, none.",
+              description: "The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.",
               "x-kubernetes-list-type": "atomic",
             }),
           },

@@ -14,7 +14,7 @@ export const ipAddressPoolSchema = objectSchema(
       description:
         "If false, the pool is used only by Services that request it by name or request one of its addresses.",
     }),
-    avoidBuggyIPs: booleanSchema({ default: false, description: "Leave out IPv4 addresses that end in .0 or .255." }),
+    avoidBuggyIPs: booleanSchema({ default: false, description: "If true, skips addresses ending in .0 or .255." }),
     serviceAllocation: objectSchema(
       "Restricts which Services may use the pool, and sets its priority when several pools match a Service.",
       {

@@ -10,7 +10,7 @@ export const l2AdvertisementSchema = objectSchema(
       "The interfaces on which to answer ARP and NDP. If empty, all interfaces are used.",
     ),
     ...poolSelectionFieldSchemas,
-    nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce. If empty, all nodes may."),
+    nodeSelectors: labelSelectorListSchema("Selects the nodes that may announce the pools. If empty, all nodes may."),
     preferredNodeSelectors: arraySchema(
       objectSchema(
         "A label selector for nodes that are preferred in the election, with a weight.",

@@ -59,12 +59,12 @@ spec:
                   format: int32
                   minimum: 1
                   default: 32
-                  description: IPv4 prefix length to announce; 32 announces each address by itself.
+                  description: Prefix length of the announced IPv4 routes. With 32, each address has its own route.
                 aggregationLengthV6:
                   type: integer
                   format: int32
                   default: 128
-                  description: IPv6 prefix length to announce; 128 announces each address by itself.
+                  description: Prefix length of the announced IPv6 routes. With 128, each address has its own route.
                 communities:
                   type: array
                   description: "Communities to attach: 65000:1, large:65000:1:2, or an alias that a Community object defines."
@@ -98,7 +98,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -115,10 +115,10 @@ spec:
                 localPref:
                   type: integer
                   format: int32
-                  description: LOCAL_PREF of the routes; only iBGP peers see it.
+                  description: The LOCAL_PREF that is sent to iBGP peers.
                 nodeSelectors:
                   type: array
-                  description: Selects the nodes that announce. If empty, all nodes do.
+                  description: Selects the nodes that announce the routes. If empty, all nodes do.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
@@ -143,7 +143,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -185,7 +185,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string

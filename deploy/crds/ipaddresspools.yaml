@@ -60,7 +60,7 @@ spec:
                 avoidBuggyIPs:
                   type: boolean
                   default: false
-                  description: Leave out IPv4 addresses that end in .0 or .255.
+                  description: If true, skips addresses ending in .0 or .255.
                 serviceAllocation:
                   type: object
                   description: Restricts which Services may use the pool, and sets its priority when several pools match a Service.
@@ -92,7 +92,7 @@ spec:
                                   description: In, NotIn, Exists or DoesNotExist.
                                 values:
                                   type: array
-                                  description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                                  description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                                   x-kubernetes-list-type: atomic
                                   items:
                                     type: string
@@ -136,7 +136,7 @@ spec:
                                   description: In, NotIn, Exists or DoesNotExist.
                                 values:
                                   type: array
-                                  description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                                  description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                                   x-kubernetes-list-type: atomic
                                   items:
                                     type: string

@@ -81,7 +81,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -97,7 +97,7 @@ spec:
                     type: string
                 nodeSelectors:
                   type: array
-                  description: Selects the nodes that may announce. If empty, all nodes may.
+                  description: Selects the nodes that may announce the pools. If empty, all nodes may.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
@@ -122,7 +122,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -165,7 +165,7 @@ spec:
                                   description: In, NotIn, Exists or DoesNotExist.
                                 values:
                                   type: array
-                                  description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                                  description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                                   x-kubernetes-list-type: atomic
                                   items:
                                     type: string
@@ -207,7 +207,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string

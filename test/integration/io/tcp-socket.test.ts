@@ -64,7 +64,7 @@ for (const address of ["127.0.0.1", "::1"]) {
   test.serial(`${address}: TTL security accepts packets sent with TTL 255 and drops the rest`, async (t) => {
     const { port } = await listener(t, address)
     const to = { address, port, minimumTtl: 255 }
-    t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(TCPMinTTLDrop of this host\)/)
+    t.regex(await tryTo(t, { ...to, ttl: 255 }, 300), /^silence: .*\(TCPMinTTLDrop\)/)
     const secure = await listenTcpWithOptions({ address, port: 0, ttl: 255 })
     if (!secure.ok) throw new Error(secure.error.message)
     t.teardown(() => secure.value.server.close())
@@ -133,7 +133,7 @@ for (const [what, target, text] of [
   [
     "a source of the other family",
     { sourceAddress: "::1" },
-    "source address ::1 and 127.0.0.1 are of different families",
+    "source address ::1 and destination 127.0.0.1 are of different IP families",
   ],
   ["a device that is not there", { device: "nosuch0" }, `network device "nosuch0" doesn't exist on this host`],
   [
@@ -142,11 +142,11 @@ for (const [what, target, text] of [
     `network device "lo-and-behold-long" doesn't exist on this host`,
   ],
   ["a password of 81 octets", { md5Password: "€".repeat(27) }, "a TCP MD5 password must have 1 to 80 octets"],
-  ["link-local without a link", { address: "fe80::1" }, "fe80::1 is link-local and needs an interface"],
+  ["link-local without a link", { address: "fe80::1" }, "the link-local address fe80::1 needs an interface"],
   [
     "link-local on a link that cannot be named in it",
     { address: "fe80::1", device: "a_b" },
-    'interface "a_b" cannot be the zone of a link-local address; the name may contain only letters, digits, ".", "-" and ":"',
+    'interface "a_b" cannot be used with a link-local address, because its name has characters other than letters, digits, ".", "-" and ":"',
   ],
   [
     "unnumbered on no interface",
@@ -227,32 +227,37 @@ for (const [signedWith, minimumTtl, values, text] of [
     "md5",
     undefined,
     "9 0 2 0 0",
-    "2 segments arrived with a wrong signature: the passwords differ (TCPMD5Failure of this host)",
+    "this host dropped 2 TCP segments with a wrong MD5 signature, so the passwords differ (TCPMD5Failure)",
   ],
   [
     "md5",
     undefined,
     "9 1 0 5 5",
-    "1 segment arrived unsigned: the peer has no password for this node, or refuses connections (TCPMD5NotFound of this host)",
+    "this host dropped 1 TCP segment without an MD5 signature, so the peer has no password for this node or refuses connections (TCPMD5NotFound)",
   ],
   [
     "md5",
     undefined,
     "9 0 0 0 0",
-    "possible cause: a wrong or missing password on either side; this host rejected no TCP segment, so check the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
+    "the cause may be a wrong or missing password on either side. This host rejected no TCP segments, so check the peer's counters TCPMD5Failure, TCPMD5NotFound, TCPMD5Unexpected",
   ],
-  ["ao", undefined, "0 0 0 0 1", "1 segment arrived with a wrong signature: the keys differ (TCPAOBad of this host)"],
+  [
+    "ao",
+    undefined,
+    "0 0 0 0 1",
+    "this host dropped 1 TCP segment with a wrong TCP-AO signature, so the keys differ (TCPAOBad)",
+  ],
   [
     undefined,
     255,
     "0 0 0 3 0",
-    "3 segments arrived from farther away than TTL security allows, or not sent with TTL 255 (TCPMinTTLDrop of this host)",
+    "this host dropped 3 TCP segments with too low a TTL, so the peer is too many hops away or does not send with TTL 255 (TCPMinTTLDrop)",
   ],
   [
     undefined,
     255,
     "0 0 0 0 0",
-    "possible cause: TTL security on one side only; this host rejected no TCP segment, so check the peer's counters TCPMinTTLDrop",
+    "the cause may be TTL security on one side only. This host rejected no TCP segments, so check the peer's counters TCPMinTTLDrop",
   ],
   [undefined, undefined, "9 9 9 9 9", undefined],
 ] as const)

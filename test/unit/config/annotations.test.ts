@@ -139,22 +139,22 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/tcp-ao-secret": "k", "troupe.dev/tcp-ao-key-id": "1" },
     { password: "x" },
-    "troupe.dev/tcp-ao-secret and a password are both set: use only one of them",
+    "troupe.dev/tcp-ao-secret cannot be combined with password or passwordSecret",
   ],
   [
     { "troupe.dev/tcp-ao-secret": "other", "troupe.dev/tcp-ao-key-id": "1" },
     {},
-    'troupe.dev/tcp-ao-secret "metallb-system"/"other": there is no such Secret',
+    'the Secret "metallb-system/other" named in troupe.dev/tcp-ao-secret does not exist',
   ],
   [
     { "troupe.dev/tcp-ao-secret": "opaque", "troupe.dev/tcp-ao-key-id": "1" },
     {},
-    'troupe.dev/tcp-ao-secret "metallb-system"/"opaque": its type must be "kubernetes.io/basic-auth"',
+    'the Secret "metallb-system/opaque" named in troupe.dev/tcp-ao-secret must have the type "kubernetes.io/basic-auth"',
   ],
   [
     { "troupe.dev/tcp-ao-secret": "empty", "troupe.dev/tcp-ao-key-id": "1" },
     {},
-    'troupe.dev/tcp-ao-secret "metallb-system"/"empty": it has no key "password"',
+    'the Secret "metallb-system/empty" named in troupe.dev/tcp-ao-secret has no key "password"',
   ],
   [
     { "troupe.dev/import-table": "100" },
@@ -170,7 +170,7 @@ for (const [annotations, spec, text] of [
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-table": "254" },
     {},
-    'invalid troupe.dev/import-table "254": that table is reserved',
+    'invalid troupe.dev/import-table "254": the routing tables 253 to 255 are reserved',
   ],
   [
     { "troupe.dev/import-prefixes": "::/0", "troupe.dev/import-maximum": "100001" },
@@ -187,11 +187,7 @@ for (const [annotations, spec, text] of [
     {},
     'invalid troupe.dev/import-sources: "10.244.1.1/24" has host bits set; use 10.244.1.0/24',
   ],
-  [
-    { "troupe.dev/import-prefixes": "::/0" },
-    { vrf: "red" },
-    "troupe.dev/import-prefixes and vrf are both set, which is not supported",
-  ],
+  [{ "troupe.dev/import-prefixes": "::/0" }, { vrf: "red" }, "troupe.dev/import-prefixes cannot be combined with vrf"],
 ] as const)
   test(`a peer is rejected: ${text}`, (t) => {
     const secrets = [secret("k", "geheim"), secret("opaque", "geheim", "Opaque"), secret("empty", undefined)]

@@ -36,7 +36,7 @@ for (const text of ["", "Sticky", "sticky,", "sticky spread", "random", "sticky,
       {
         object: { kind: "L2Advertisement", name: "lan-0" },
         field: "metadata.annotations",
-        text: `invalid troupe.dev/election-policy ${JSON.stringify(text)}: must be spread, sticky, subnet-aware, or a comma-separated list of them`,
+        text: `invalid troupe.dev/election-policy ${JSON.stringify(text)}: must be one or more of spread, sticky, subnet-aware, separated by commas`,
       },
     ])
   })

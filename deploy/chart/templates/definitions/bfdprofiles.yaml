@@ -56,22 +56,22 @@ spec:
                   format: int32
                   minimum: 2
                   maximum: 255
-                  description: Missed packets after which the session is down (RFC 5880 §6.8.4).
+                  description: Number of missed packets after which BFD declares the session down.
                 echoInterval:
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
-                  description: Smallest interval between received echo packets, in milliseconds.
+                  description: Minimum interval between received BFD echo packets, in milliseconds.
                 echoMode:
                   type: boolean
-                  description: Use the echo function (RFC 5880 §6.4).
+                  description: If true, the BFD echo function is enabled (RFC 5880 §6.4).
                 minimumTtl:
                   type: integer
                   format: int32
                   minimum: 1
                   maximum: 254
-                  description: Smallest TTL to accept; multihop sessions only.
+                  description: Minimum TTL of incoming BFD packets. It applies only to multihop sessions.
                 passiveMode:
                   type: boolean
                   description: If true, the node waits for the peer to start the BFD session.
@@ -80,13 +80,13 @@ spec:
                   format: int32
                   minimum: 10
                   maximum: 60000
-                  description: Smallest interval between received control packets, in milliseconds.
+                  description: Minimum interval between received BFD control packets, in milliseconds.
                 transmitInterval:
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
-                  description: Smallest interval between sent control packets, in milliseconds.
+                  description: Minimum interval between sent BFD control packets, in milliseconds.
             status:
               type: object
               description: Unused for BFDProfile.

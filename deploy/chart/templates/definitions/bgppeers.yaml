@@ -62,7 +62,7 @@ spec:
                   description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 ebgpMultiHop:
                   type: boolean
-                  description: The peer is more than one hop away.
+                  description: If true, the eBGP peer may be more than one hop away.
                 holdTime:
                   type: string
                   description: BGP hold time to offer (RFC 4271), as a duration such as 90s.
@@ -125,7 +125,7 @@ spec:
                   description: BGP identifier to send.
                 sourceAddress:
                   type: string
-                  description: Local address of the session.
+                  description: Source IP address of the BGP session.
             status:
               type: object
               description: Unused for BGPPeer.
@@ -171,7 +171,7 @@ spec:
                   description: Name of the BFDProfile that monitors the session. If empty, BFD is off.
                 connectTime:
                   type: string
-                  description: Delay before connecting again, as a duration of whole seconds.
+                  description: Time between BGP connection attempts, in whole seconds, such as 10s.
                   x-kubernetes-validations:
                     - message: connect time should be between 1 seconds to 65535
                       rule: duration(self).getSeconds() >= 1 && duration(self).getSeconds() <= 65535
@@ -179,11 +179,11 @@ spec:
                       rule: duration(self).getMilliseconds() % 1000 == 0
                 disableMP:
                   type: boolean
-                  description: "Deprecated, without effect: see dualStackAddressFamily."
+                  description: This field is deprecated and has no effect. See dualStackAddressFamily.
                   default: false
                 dualStackAddressFamily:
                   type: boolean
-                  description: Carry IPv4 and IPv6 routes over this one session.
+                  description: If true, this BGP session carries both IPv4 and IPv6 routes.
                   default: false
                 dynamicASN:
                   enum:
@@ -193,10 +193,10 @@ spec:
                   type: string
                 ebgpMultiHop:
                   type: boolean
-                  description: The peer is more than one hop away.
+                  description: If true, the eBGP peer may be more than one hop away.
                 enableGracefulRestart:
                   type: boolean
-                  description: The peer keeps the node's routes while a session restarts (RFC 4724). Cannot be changed.
+                  description: If true, the peer keeps the node's routes during a restart (RFC 4724). This field is immutable.
                   x-kubernetes-validations:
                     - message: EnableGracefulRestart cannot be changed after creation
                       rule: self == oldSelf
@@ -214,7 +214,7 @@ spec:
                   format: int64
                   minimum: 1
                   maximum: 4294967295
-                  description: AS number to show to this peer instead of myASN.
+                  description: Local AS number to present to this peer in place of myASN.
                 myASN:
                   type: integer
                   format: int64
@@ -248,7 +248,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -262,7 +262,7 @@ spec:
                   description: TCP MD5 password (RFC 2385).
                 passwordSecret:
                   type: object
-                  description: Secret of type kubernetes.io/basic-auth whose key password holds the TCP MD5 password.
+                  description: A kubernetes.io/basic-auth Secret. Its password key holds the TCP MD5 password.
                   x-kubernetes-map-type: atomic
                   properties:
                     name:
@@ -291,10 +291,10 @@ spec:
                   description: BGP identifier to send.
                 sourceAddress:
                   type: string
-                  description: Local address of the session.
+                  description: Source IP address of the BGP session.
                 vrf:
                   type: string
-                  description: Linux VRF of the node in which the session runs.
+                  description: Name of the Linux VRF in which the BGP session runs.
             status:
               type: object
               description: Unused for BGPPeer.

@@ -84,7 +84,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -100,7 +100,7 @@ spec:
                     type: string
                 nodeSelectors:
                   type: array
-                  description: Selects the nodes that may announce. If empty, all nodes may.
+                  description: Selects the nodes that may announce the pools. If empty, all nodes may.
                   items:
                     type: object
                     description: A label selector. All its requirements must match. An empty selector matches everything.
@@ -125,7 +125,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string
@@ -168,7 +168,7 @@ spec:
                                   description: In, NotIn, Exists or DoesNotExist.
                                 values:
                                   type: array
-                                  description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                                  description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                                   x-kubernetes-list-type: atomic
                                   items:
                                     type: string
@@ -210,7 +210,7 @@ spec:
                               description: In, NotIn, Exists or DoesNotExist.
                             values:
                               type: array
-                              description: For In and NotIn, at least one value. For Exists and DoesNotExist, none.
+                              description: The label values. In and NotIn need at least one. Exists and DoesNotExist allow none.
                               x-kubernetes-list-type: atomic
                               items:
                                 type: string

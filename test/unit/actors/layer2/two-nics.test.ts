@@ -66,8 +66,8 @@ test("a NIC does not mistake the node's other NIC for the next leader", async (t
   await sim.runFor(6000)
   table([vip], "handing-over")
   await sim.runFor(5000)
-  t.deepEqual(logged("another node has taken the address over"), [])
-  t.is(logged("hand-over timed out").length, 2)
+  t.deepEqual(logged("another node has taken over an address from this node"), [])
+  t.is(logged("the address hand-over timed out").length, 2)
 })
 
 for (const [family, address, announce] of [

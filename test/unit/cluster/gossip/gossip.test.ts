@@ -212,17 +212,20 @@ test("an invalid configuration is rejected by field and rule, without exposing a
     const result = resolveGossipConfig({ ...base, secretKey: "very secret", ...change })
     return result.ok ? "accepted" : result.error
   }
-  t.is(refused({ name: "" }), "gossip: name must not be empty")
-  t.is(refused({ bindAddress: "node-a" }), 'gossip: bindAddress "node-a" is not an IP address')
-  t.is(refused({ bindPort: 70_000 }), "gossip: bindPort 70000 is not a port (0 to 65535)")
+  t.is(refused({ name: "" }), "the gossip node name must not be empty")
+  t.is(refused({ bindAddress: "node-a" }), 'the gossip setting bindAddress "node-a" is not an IP address')
+  t.is(refused({ bindPort: 70_000 }), "the gossip setting bindPort 70000 is not a port (0 to 65535)")
   t.is(
     refused({ bindAddress: "0.0.0.0" }),
-    "gossip: advertise.address is required, because other nodes cannot connect to 0.0.0.0",
+    "the gossip setting advertise.address is required, because other nodes cannot connect to 0.0.0.0",
   )
-  t.is(refused({ advertise: { address: "x" } }), 'gossip: advertise.address "x" is not an IP address')
-  t.is(refused({ label: "x".repeat(256) }), "gossip: label has 256 bytes; the maximum is 255")
-  t.is(refused({ profile: { probeIntervalMs: 0 } }), "gossip: probeIntervalMs must be above 0")
-  t.is(refused({ profile: { gossipNodes: Number.NaN } }), "gossip: gossipNodes must be a number of at least 0, not NaN")
+  t.is(refused({ advertise: { address: "x" } }), 'the gossip setting advertise.address "x" is not an IP address')
+  t.is(refused({ label: "x".repeat(256) }), "the gossip label has 256 bytes, but at most 255 are allowed")
+  t.is(refused({ profile: { probeIntervalMs: 0 } }), "the gossip setting probeIntervalMs must be above 0")
+  t.is(
+    refused({ profile: { gossipNodes: Number.NaN } }),
+    "the gossip setting gossipNodes must be a number of at least 0, not NaN",
+  )
   t.is(refused({ bindAddress: "::", advertise: { address: "2001:db8::1", port: 1 } }), "accepted")
 })
 
@@ -236,8 +239,8 @@ test("an invalid configuration or a port in use crashes the actor with the reaso
     () => errors().length >= 2,
     () => JSON.stringify(errors()),
   )
-  t.true(errors().some((text) => text.includes('gossip: bindAddress "?" is not an IP address')))
-  t.true(errors().some((text) => text.includes(`gossip: cannot bind UDP 127.0.0.1 port ${a.port()}`)))
+  t.true(errors().some((text) => text.includes('the gossip setting bindAddress "?" is not an IP address')))
+  t.true(errors().some((text) => text.includes(`gossip cannot bind UDP 127.0.0.1 port ${a.port()}`)))
 })
 
 test("an address is parsed with or without a port", (t) => {
