@@ -8,7 +8,6 @@ export interface DeadNodeEvidence {
   readonly reports: ReadonlyMap<string, NodeProbeFindings>
   /** The speakers whose report about the node reached the controller late, and that have not sent a newer report yet. */
   readonly late: ReadonlySet<string>
-  /** All nodes of the cluster. */
   readonly nodes: ReadonlyMap<string, KubernetesNodeStatus>
   /** The nodes that currently count as dead, which may include this one. */
   readonly dead: ReadonlySet<string>
@@ -84,7 +83,7 @@ export function decideWhetherNodeIsDead(evidence: DeadNodeEvidence): DeadNodeVer
   })
   const forMs = Math.min(...silences.map(({ forMs }) => forMs))
   const silent: DeadNodeReason = { rule: "silent", to: silences.map(({ to }) => to).toSorted(), forMs }
-  // A node that was declared dead stays dead unless a check above ends that, even if the reports lapse while speakers restart.
+  // Keep a dead node dead until there is a sign of life or Kubernetes notices. Reports can lapse while speakers restart.
   if (dead.has(node)) return { decision: "dead", reasons: silences.length > 0 ? [silent] : [] }
   if (silences.length === 0) return decideNotDead({ rule: "no-reports" })
   const late = silences.filter(({ to }) => evidence.late.has(to)).map(({ to }) => to)
@@ -113,7 +112,7 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "silent":
       return `the node has not answered the speakers on ${reason.to.join(", ")} for ${(reason.forMs / 1000).toFixed(1)} s`
     case "answers":
-      return `the node answers the speaker on ${reason.to}`
+      return `the node answers probes from the speaker on ${reason.to}`
     case "answers-controller":
       return "the node answers the controller's probe"
     case "probe-pending":
@@ -135,7 +134,7 @@ export function describeDeadNodeReason(reason: DeadNodeReason): string {
     case "node-not-ready":
       return "Kubernetes has already marked the node as not ready"
     case "recent-api-outage":
-      return "the API server was recently unreachable, so reports may be stale"
+      return "the API server was recently unreachable, so the speakers' reports may be stale"
     case "too-many-dead":
       return `the limit of ${reason.max} dead nodes is reached (currently dead: ${reason.dead.join(", ") || "none"})`
   }

@@ -4,15 +4,14 @@ import type { ServiceCondition } from "../config/facts.ts"
 
 /** Defines a Service condition that the controller sets when speakers report certain problems. */
 export interface ServiceConditionDefinition {
-  /** The `type` of the entry in `status.conditions`. */
   readonly type: string
   readonly reasons: readonly ServiceProblemReason[]
   /**
-   * More specific reasons for the same problem. A speaker's report with such a reason does not set the condition. While
-   * reports with one of `reasons` set it, the more specific report supplies its reason and message.
+   * More specific reasons for the same problem. They never set the condition on their own. Once one of `reasons` has set it, a
+   * report with a specific reason supplies the condition's reason and message.
    */
   readonly detailedReasons?: readonly ServiceProblemReason[]
-  /** The status that the condition gets while a speaker reports a finding with one of `reasons`. */
+  /** The condition's status while a speaker reports a problem with one of `reasons`. */
   readonly status: ServiceCondition["status"]
   /** The condition to write when no speaker reports the problem any longer. */
   readonly resolved: ServiceCondition
@@ -28,7 +27,7 @@ export const splitBrainCondition: ServiceConditionDefinition = {
   resolved: {
     status: "False",
     reason: "Healed",
-    message: "no address of this Service is announced by two nodes any longer",
+    message: "this Service's addresses are no longer announced by more than one node",
   },
 }
 
@@ -41,21 +40,21 @@ export const reachableCondition: ServiceConditionDefinition = {
   resolved: {
     status: "True",
     reason: "Healed",
-    message: "no speaker reports this Service as unreachable any longer",
+    message: "the speakers no longer report this Service as unreachable",
   },
   event: "notReachable",
 }
 
-/** One speaker's finding about a Service. */
+/** A problem with a Service, as reported by one speaker. */
 export interface SpeakerProblemReport extends Pick<DetectedServiceProblem, "reason" | "message" | "nodes"> {
   /**
-   * True if the finding was reported after this controller started. An older finding may come from a node that no longer exists,
-   * so it can keep an existing condition set, but cannot set a new one.
+   * True if the report was made after this controller started. An older report may come from a node that no longer exists, so it
+   * can keep a condition set but cannot set a new one.
    */
   readonly isFresh: boolean
 }
 
-/** Computes a Service condition from the speakers' findings. Returns undefined if `currentCondition` needs no update. */
+/** Computes a Service condition from the speakers' problem reports. Returns undefined if no update is needed. */
 export function decideServiceCondition(
   { status, resolved, reasons, detailedReasons = [] }: ServiceConditionDefinition,
   currentCondition: ServiceCondition | undefined,

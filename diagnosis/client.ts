@@ -6,7 +6,7 @@ import { getProbeObservation } from "./checks.ts"
 /** The client whose return path is checked. */
 export interface DiagnosedClient {
   readonly address: string
-  /** A suffix for messages, such as " (it sent an ARP request 5s ago)". Empty if the user named the client with `--from`. */
+  /** A message suffix that says how the client was found: " (it sent an ARP request 5s ago)". Empty with `--from`. */
   readonly origin: string
 }
 

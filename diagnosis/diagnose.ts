@@ -101,7 +101,7 @@ function runChecks(input: DiagnosisInput, plan: DiagnosisProbePlan): readonly St
   if (isFound) add("ingress", checkServicePortsReachable(input, plan))
   add(
     "announced",
-    input.missingHistories.map((name) => buildInconclusiveCheck({}, `the history of ${name} could not be read`)),
+    input.missingHistories.map((name) => buildInconclusiveCheck({}, `the event history of ${name} could not be read`)),
   )
   return checks
 }
@@ -139,7 +139,7 @@ const maxMessages = 4
 
 function summarizeStep(step: DiagnosisStepName, all: readonly StepCheck[]): DiagnosisStep {
   const checks = all.filter((check) => check.step === step)
-  if (checks.length === 0) return { step, result: "unknown", text: "skipped: an earlier check failed" }
+  if (checks.length === 0) return { step, result: "unknown", text: "skipped because an earlier check failed" }
   const { state, failed, unknown } = summarizeDiagnosticChecks(checks)
   const messages =
     [failed, unknown].find((list) => list.length > 0) ?? deduplicate(checks.map(({ message }) => message))
@@ -170,7 +170,7 @@ function formatOutcomeLine(
     open.length === 0
       ? ""
       : `, and ${formatPorts(open)} ${selectSingularOrPlural(open, "accepts", "accept")} connections`
-  const verdict = open.length === 0 ? "passed all possible checks" : "works"
+  const verdict = open.length === 0 ? "passed all checks that could be run" : "works"
   const warned = warnings === 0 ? "" : ` now, with ${pluralize(warnings, "warning")}`
   return `${key} ${verdict}${warned}: ${announces}${accepts}. Cannot be tested from here: ${summary.untestable.join("; ")}.`
 }

@@ -25,7 +25,6 @@ export interface Diagnosis {
   readonly commands: readonly DiagnosisAdvice[]
   /** Problems that are over, or that do not break this Service. */
   readonly warnings: readonly string[]
-  /** Why the network was not probed. */
   readonly skippedReason?: string
 }
 
@@ -55,7 +54,6 @@ export interface DiagnosticCheckTarget {
   readonly address?: string
   readonly protocol?: string
   readonly port?: number
-  /** The announcing node. */
   readonly node?: string
 }
 
@@ -78,7 +76,7 @@ export interface DiagnosisFinding
   readonly measured: string
 }
 
-/** The cause of a failed diagnostic check: a `DiagnosisFinding` without the effect on clients and without what was measured. */
+/** The cause of a failed diagnostic check, without its effect on clients or the measurement. */
 export type FailureCauseExplanation = Omit<DiagnosisFinding, "effect" | "measured">
 
 /** The cause of a Service's failure, as a stable identifier for scripts and alerts. `docs/diagnose.md` lists all causes. */

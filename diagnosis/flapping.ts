@@ -15,10 +15,10 @@ const minRepeats = 3
  */
 const getGraceMs = (kind: ServiceDisruption["kind"]): number => (kind === "overwritten" ? 30_000 : 5_000)
 
-/** A group of repeated disruptions of a Service that have the same `kind`, `by` and `reason`. */
+/** Repeated disruptions of a Service with the same `kind`, `by` and `reason`. */
 interface Series extends ServiceDisruption {
   readonly count: number
-  /** True if the disruption has happened at least `minRepeats` times, and so recently that it is likely to happen again. */
+  /** True if the disruption has happened at least `minRepeats` times and is recent enough to be expected again. */
   readonly isOngoing: boolean
 }
 
@@ -71,7 +71,7 @@ export function findCompetingStatusWriter(input: DiagnosisInput): DiagnosisFindi
   }
 }
 
-/** Fails if the Service's announcement is repeatedly withdrawn or moved, even if a node announces it at the moment. */
+/** Fails if the Service's announcement is repeatedly withdrawn or moved, even if it is announced right now. */
 export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly ServiceDiagnosticCheck[] =>
   groupIntoSeries(input)
     .filter(({ kind, isOngoing }) => isOngoing && (kind === "withdrawn" || kind === "moved"))
@@ -82,7 +82,7 @@ export const checkAnnouncementFlapping = (input: DiagnosisInput): readonly Servi
           cause: "announcement-flaps",
           certainty: "probable",
           effect: `is unstable at ${formatList(listServiceAddresses(input))}`,
-          reason: "the announcement is flapping",
+          reason: "the announcement of its address is flapping",
           measured: describe(series),
           candidates: [
             {

@@ -11,7 +11,6 @@ export interface DiagnosisInput {
   readonly endpoints: readonly EndpointSliceEntry[]
   /** Pod names by endpoint address. */
   readonly pods: ReadonlyMap<string, string>
-  /** The namespace in which Troupe is installed. */
   readonly installNamespace: string
   readonly allocation: AllocationPreview
   readonly announced: ServiceAnnouncers
@@ -34,9 +33,9 @@ export interface DiagnosisInput {
   readonly misplaced: readonly { readonly kind: string; readonly namespace: string; readonly name: string }[]
   /** The nodes that have a speaker, whether it responded or not. */
   readonly speakers: readonly string[]
-  /** For each node, the other speakers that its speaker does not see alive in gossip. */
+  /** For each node, the other speakers that it does not consider alive in gossip. */
   readonly lostMembers: ReadonlyMap<string, readonly string[]>
-  /** Pairs of nodes whose speakers both respond, although one has lost the other in gossip. */
+  /** Pairs of nodes whose speakers are both running, although one no longer sees the other in gossip. */
   readonly gossipPartitions: readonly (readonly [string, string])[]
   /** The error of each speaker that did not respond, by node. */
   readonly silentSpeakers: ReadonlyMap<string, string>

@@ -7,7 +7,7 @@
 /** The results of one request to one speaker. */
 export interface NodeProbeResults {
   readonly service: string
-  /** The name of the node that ran the diagnostic probes. */
+  /** The name of the node that ran the probes. */
   readonly node: string
   /** The start time, in Unix milliseconds. */
   readonly atMs: number
@@ -39,7 +39,7 @@ export type ProbeName = keyof ProbeObservationsByName
 /** The data that a diagnostic probe collected, or the error that prevented it from running. */
 export type ProbeResult<Observation> = { readonly observation: Observation } | { readonly error: ProbeError }
 
-/** The reason why a probe has no result. */
+/** The error that kept a diagnostic probe from producing a result. */
 export interface ProbeError {
   readonly reason: ProbeErrorReason
   /** A description for users, without a final period. */
@@ -102,9 +102,7 @@ export interface ObservedInterface {
   readonly addresses: readonly string[]
   /** The Service addresses that are assigned to the interface. */
   readonly serviceAddresses: readonly string[]
-  /**
-   * The effective `arp_ignore`. Like the next two sysctls, it is the maximum of `conf.all` and the interface's value.
-   */
+  /** The effective `arp_ignore`. Like the next two sysctls, it is the maximum of `conf.all` and the interface's value. */
   readonly arpIgnore: number
   readonly arpAnnounce: number
   readonly rpFilter: number
@@ -199,12 +197,11 @@ export interface ConnectionAttempt {
   readonly unreachable?: { readonly by: string; readonly reason: string }
 }
 
-/** One SYN or empty UDP datagram for a port of the Service. A TCP connection is never completed. */
+/** The result of probing one Service port with a SYN or an empty UDP datagram. No TCP connection is completed. */
 export interface PortProbeResult extends Omit<ConnectionAttempt, "outcome">, ServicePort {
   readonly address: string
   readonly source?: string
   readonly interface: string
-  /** The destination MAC. */
   readonly mac: string
   /**
    * The result of the probe. `looped-back` means that the packet was routed to the probing node, which cannot answer
@@ -262,7 +259,6 @@ export interface EndpointsObservation {
 export interface EndpointConnectionResult extends ConnectionAttempt {
   readonly address: string
   readonly port: number
-  /** The node of the endpoint. */
   readonly node?: string
   /** The ready condition from the EndpointSlice. */
   readonly ready: boolean

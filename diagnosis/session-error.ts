@@ -10,7 +10,7 @@ export interface BgpSessionDownCause<Known extends DiagnosisCause = DiagnosisCau
   readonly reason: string
 }
 
-/** The causes that a session's last error can show, without a test connection. */
+/** The causes of a BGP session failure that can be derived from its last error alone, without a test connection. */
 export type BgpSessionErrorCause = Extract<
   DiagnosisCause,
   | "bgp-wrong-as"
@@ -49,10 +49,7 @@ export const describeBgpSessionDown = (
 const getSubcodeName = (code: number, subcode: number): string =>
   bgpNotificationCodeNames[code]?.subcodes[subcode] ?? ""
 
-/**
- * Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if there is none that it
- * recognizes.
- */
+/** Derives the cause from the NOTIFICATION in the session's last error. Returns undefined if none is recognized. */
 export function classifyBgpNotification({
   lastError = "",
 }: Pick<FailedSession, "lastError">): BgpSessionDownCause<BgpSessionErrorCause> | undefined {
@@ -62,9 +59,9 @@ export function classifyBgpNotification({
   if (hasSubcode(open, openErrorSubcode.badPeerAs))
     return { cause: "bgp-wrong-as", reason: "because the AS numbers do not match" }
   if (hasSubcode(cease, ceaseSubcode.administrativeShutdown, ceaseSubcode.administrativeReset))
-    return { cause: "bgp-shut-down-by-router", reason: "because the router has shut it down" }
+    return { cause: "bgp-shut-down-by-router", reason: "because the router has shut down the session" }
   if (hasSubcode(cease, ceaseSubcode.peerDeconfigured, ceaseSubcode.connectionRejected))
-    return { cause: "bgp-refused-by-router", reason: "because the router rejects this neighbor" }
+    return { cause: "bgp-refused-by-router", reason: "because the router rejects the node as a neighbor" }
   if (
     hasSubcode(
       open,

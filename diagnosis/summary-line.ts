@@ -13,19 +13,19 @@ export const summarizeLostNeighborReplies = (
   isCertain: boolean,
 ): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
-  reason: `the ${getNeighborProtocol(address)} replies of ${leader} are ${isCertain ? "" : "probably "}lost on the way`,
+  reason: `the ${getNeighborProtocol(address)} replies from ${leader} are ${isCertain ? "" : "probably "}lost in transit`,
 })
 
 /** Describes ARP or NDP requests that do not reach the announcing node. */
 export const summarizeLostNeighborRequests = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
-  reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost on the way`,
+  reason: `the ${getNeighborProtocol(address)} requests to ${leader} are lost in transit`,
 })
 
 /** Describes an announcing node that receives requests and sends no replies. */
 export const summarizeMissingArpNdpReply = (address: string, leader: string): ServiceFailureSummary => ({
   effect: `does not answer at ${address}`,
-  reason: `${leader} gets the ${getNeighborProtocol(address)} requests and does not answer them`,
+  reason: `${leader} receives the ${getNeighborProtocol(address)} requests but does not answer them`,
 })
 
 /** Returns the protocol that resolves the address: ARP for IPv4, NDP for IPv6. */

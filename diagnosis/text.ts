@@ -12,10 +12,7 @@ export function formatList(names: readonly string[], maxNames = 4): string {
 export const listServiceAddresses = ({ service }: Pick<DiagnosisInput, "service">): readonly string[] =>
   service.ingress.flatMap(({ ip }) => (ip === "" ? [] : [ip]))
 
-/**
- * Returns false if the Service has addresses from two pools, and the pool of `address` does not use `protocol` but only the other
- * one (BGP or layer 2). Returns true in all other cases.
- */
+/** Returns true unless the Service has addresses from two pools and the pool of `address` uses only the other protocol. */
 export function isAddressAnnouncedBy(
   { pool }: { readonly pool?: ServicePool },
   address: string,

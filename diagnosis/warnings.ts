@@ -32,7 +32,8 @@ function listClusterWarnings({
     warnings.push(
       `the ${selectSingularOrPlural(silent, "speaker", "speakers")} on ${formatList(silent)} did not respond`,
     )
-  if (controller === "does-not-run") warnings.push("no controller is running, so addresses are not assigned or changed")
+  if (controller === "does-not-run")
+    warnings.push("no controller is running, so no addresses can be assigned or changed")
   return warnings
 }
 
@@ -46,7 +47,7 @@ function listSessionWarnings({ sessions = [] }: DiagnosisInput): readonly string
   if (down.length === sessions.length) return []
   return [...Map.groupBy(down, ({ peer }) => peer)].map(
     ([peer, all]) =>
-      `BGP session to ${peer} is down on ${formatList(all.map(({ node }) => node))} (${all[0]?.lastError ?? "no error yet"})`,
+      `BGP session to ${peer} is down on ${formatList(all.map(({ node }) => node))} (${all[0]?.lastError ?? "no error was reported"})`,
   )
 }
 

@@ -41,9 +41,7 @@ export class HistoryBuffer {
     for (const entry of entries.toSorted((a, b) => a.atMs - b.atMs)) this.add(entry)
   }
 
-  /**
-   * Adds a history entry and returns its JSON line. Returns undefined if the entry only repeats state that is already recorded.
-   */
+  /** Adds a history entry and returns its JSON line, or undefined if it only repeats state that is already recorded. */
   add(entry: HistoryEntry | RecordedDecisionInput): string | undefined {
     const line = JSON.stringify(entry)
     const position = this.#dropped + this.#lines.length
@@ -138,10 +136,7 @@ export class HistoryBuffer {
   }
 }
 
-/**
- * Parses a line of a history file. Returns undefined if it is invalid, such as the partial last line of a killed
- * process.
- */
+/** Parses a line of a history file. Returns undefined for an invalid line, such as one cut off by a killed process. */
 function parseLine(line: string): HistoryEntry | RecordedDecisionInput | undefined {
   try {
     const value: unknown = JSON.parse(line)

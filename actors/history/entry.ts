@@ -5,7 +5,7 @@ import type { AnnouncementProtocol } from "../../decisions/announcement/transiti
 export type HistoryEntry = {
   /** The time of the event, in Unix milliseconds on the recording host's clock. */
   readonly atMs: number
-  /** A text that explains why the recorded event happened. */
+  /** The reason why the event happened. */
   readonly reason?: string
 } & (
   | AddressEntry
@@ -26,10 +26,7 @@ type AddressEntry =
   | {
       readonly type: "address-assigned" | "address-kept" | "address-released"
       readonly service: ServiceKey
-      /**
-       * The field manager of the program that had overwritten the Service's status, or empty if it is unknown. Absent
-       * if the status was not overwritten.
-       */
+      /** The field manager that overwrote the Service's status, or empty if unknown. Absent if it was not overwritten. */
       readonly overwrittenBy?: string
       readonly ips: readonly string[]
     }

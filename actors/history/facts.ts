@@ -22,19 +22,15 @@ export interface RecordedDecisionInput {
   readonly atMs: number
   readonly type: "fact"
   /**
-   * The recorded object: `speaker`, `node alpha`, `pool default`, `service default/web`, or `everything`. A line for `everything`
-   * without a value invalidates all inputs that were recorded before it. Such a line is written after the history actor starts or
-   * rotates its file.
+   * The recorded object: `speaker`, `node alpha`, `pool default` or `service default/web`. The special subject `everything`,
+   * without a value, invalidates all earlier inputs. It is written when the history actor starts or rotates its file.
    */
   readonly subject: string
   /** The recorded state of the subject. Absent if the subject was deleted. */
   readonly value?: unknown
 }
 
-/**
- * Creates the history line that marks the first point from which decisions can be replayed. The recorded inputs of earlier
- * decisions are incomplete, because the buffer has dropped some of them.
- */
+/** Creates the history line after which decisions can be replayed. The buffer has dropped some inputs of earlier ones. */
 export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => ({
   atMs,
   type: "fact",
@@ -42,9 +38,7 @@ export const createReplayStartMarker = (atMs: number): RecordedDecisionInput => 
   value: "above",
 })
 
-/**
- * Returns true if a JSON line is a `RecordedDecisionInput`. Text in a string value cannot match, because its quotes are escaped.
- */
+/** Returns true if a JSON line is a `RecordedDecisionInput`. String values cannot match, as their quotes are escaped. */
 export const isRecordedDecisionInputLine = (line: string): boolean => line.includes('"type":"fact"')
 
 /** Validates parsed JSON from a file or another daemon. */
@@ -58,7 +52,7 @@ export const isRecordedDecisionInput = (value: unknown): value is RecordedDecisi
   "atMs" in value &&
   Number.isFinite(value.atMs)
 
-/** The part of a speaker's `ClusterView` that is recorded as one history line. Nodes and pools are recorded separately. */
+/** The cluster-wide part of a speaker's `ClusterView`, as recorded in the history. Nodes and pools have their own lines. */
 export type RecordedClusterWideState = Omit<ClusterView, "nodes" | "snapshot" | "hasFailoverRanks">
 
 /** The recorded inputs of the decisions about one Service, from which they can be replayed. */
@@ -83,10 +77,7 @@ export interface RecordedServiceState {
 /** The maximum number of pool requests that are recorded for one decision, which may try many full pools. */
 const maxExchanges = 50
 
-/**
- * Yields the history lines that record the inputs of an announcement decision. Cluster state that is unchanged since `before` is
- * omitted.
- */
+/** Yields the history lines that record an announcement decision's inputs. Omits what is unchanged since `before`. */
 export function* recordAnnouncementInputs(
   atMs: number,
   key: ServiceKey,
@@ -117,9 +108,7 @@ export function* recordAnnouncementInputs(
   yield createFact(atMs, `service ${key}`, known)
 }
 
-/**
- * Yields the history lines that record the inputs of an allocation decision. Pools that are unchanged since `before` are omitted.
- */
+/** Yields the history lines that record an allocation decision's inputs. Omits pools that are unchanged since `before`. */
 export function* recordAllocationInputs(
   atMs: number,
   key: ServiceKey,

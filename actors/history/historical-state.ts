@@ -46,8 +46,7 @@ export function reconstructStateFromHistory(
         break
       case "announcement-ended":
         if (entry.protocol === "bgp") change(entry.ips, (address) => ({ ...address, bgp: removeName(address.bgp, by) }))
-        // If another node was elected (`entry.to`), the old node still answers ARP and NDP. A later `handed-over` entry ends
-        // that.
+        // If another node was elected (`entry.to`), the old node keeps answering ARP and NDP until a `handed-over` entry.
         else if (entry.to === undefined) change(entry.ips, (address) => replaceAnnouncer(address, by))
         break
       case "taken-over":

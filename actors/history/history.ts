@@ -39,10 +39,7 @@ export interface HistoryFiles {
   readonly lost: number
 }
 
-/**
- * The mailbox limits of the history actor. They allow for a starting speaker that announces thousands of Services at
- * once.
- */
+/** The mailbox limits of the history actor. A starting speaker may announce thousands of Services at once. */
 export const historyActorMailboxLimits = { capacity: 20_000, overflow: "drop-oldest" } as const
 
 /** The address of the history actor in every daemon. */
@@ -74,7 +71,7 @@ interface EntriesState {
   readonly entries: HistoryBuffer
   readonly sessions: readonly BgpSessionReport[]
   readonly paths: readonly BfdSessionReport[]
-  /** The cluster state that was last written to the history. Only changes to it, and to `pools`, are written afterwards. */
+  /** The cluster state that was last recorded in the history, so that only changes are recorded. `pools` works the same way. */
   readonly view?: ClusterView
   readonly pools?: ReadonlyMap<string, Pool>
   /** The length of the current history file. */
@@ -174,9 +171,7 @@ const truncateReason = (entry: HistoryEntry | RecordedDecisionInput): HistoryEnt
     ? entry
     : { ...entry, reason: truncateText(entry.reason, maxReasonLength) }
 
-/**
- * Appends lines to the history file, or rotates it if it is full. A new file starts with the entries that describe current state.
- */
+/** Appends lines to the history file. If it is full, starts a new file with the entries that describe current state. */
 function persist(state: EntriesState, lines: readonly string[]): EntriesState {
   const { files } = state.config
   if (files === undefined) return state
@@ -196,8 +191,8 @@ function persist(state: EntriesState, lines: readonly string[]): EntriesState {
 }
 
 /**
- * Returns the length at which the history file is rotated. It is at least twice the length of the entries that describe current
- * state, because each new file starts with them.
+ * Returns the file length that triggers a rotation. Each new file starts with the entries that describe current state, so the
+ * threshold is at least twice their length.
  */
 const computeRotationThreshold = ({ maxEntries }: HistoryConfig, activeCharacters: number): number =>
   Math.max(maxEntries * historyEntryBudgetChars, 2 * activeCharacters)

@@ -27,9 +27,7 @@ export function mergeHistories(histories: readonly FetchedDaemonHistory[]): read
   return sortCausesFirst(entries.toSorted((a, b) => a.atMs - b.atMs))
 }
 
-/**
- * Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time.
- */
+/** Estimates how far a daemon's clock is ahead of the client's. Returns 0 if the offset is within the round-trip time. */
 function estimateClockOffsetMs(
   nowMs: number,
   { requestedAtMs, receivedAtMs }: Pick<FetchedDaemonHistory, "requestedAtMs" | "receivedAtMs">,

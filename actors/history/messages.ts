@@ -39,12 +39,10 @@ export type HistoryCommand =
   | { readonly kind: "stopping"; readonly atMs: number; readonly replyTo: ActorRef<"written"> }
   | { readonly kind: "metrics"; readonly replyTo: ActorRef<HistoryMetrics> }
 
-/** An allocation decision that changed a Service. */
+/** Tells the history actor about an allocation decision that changed a Service. */
 export interface AllocationDecidedMessage {
   readonly kind: "addresses-decided"
-  /**
-   * The field manager of the program that overwrote the Service's status, as in the history entry `address-assigned`.
-   */
+  /** The field manager of the program that overwrote the Service's status, as in the history entry `address-assigned`. */
   readonly overwrittenBy?: string
   readonly atMs: number
   readonly service: ServiceKey
@@ -70,7 +68,7 @@ export interface RecordedPoolRequestAndResponse {
   readonly response: PoolAllocationResponse
 }
 
-/** A change in this node's announcement of a Service. */
+/** Tells the history actor that this node's announcement of a Service has changed. */
 export interface AnnouncementChangedMessage {
   readonly kind: "announcement-changed"
   readonly atMs: number
@@ -81,7 +79,7 @@ export interface AnnouncementChangedMessage {
   readonly inputs: Layer2ElectionInput
 }
 
-/** Requests a `HistoryPage`. */
+/** A request to the history actor for one page of entries. */
 export interface ReadHistoryRequest {
   readonly kind: "read"
   readonly query: HistoryQuery
@@ -90,7 +88,7 @@ export interface ReadHistoryRequest {
   readonly replyTo: ActorRef<HistoryPage>
 }
 
-/** Selects which history entries to read, and from where to continue. */
+/** A filter for history entries, and the position from which to continue reading. */
 export interface HistoryQuery {
   /** The addresses, Services, nodes or peers of which an entry must mention one. Empty selects all entries. */
   readonly subjects: readonly string[]
@@ -108,10 +106,7 @@ export interface HistoryPage {
   readonly lines: readonly string[]
   /** The cursor for the next query. */
   readonly next: string
-  /**
-   * The Unix time in milliseconds before which entries were dropped, except those that describe current state. Absent
-   * if none was dropped.
-   */
+  /** The history is complete from this time on, in Unix milliseconds. Absent if no entry was ever dropped. */
   readonly completeSinceMs?: number
 }
 

@@ -44,7 +44,7 @@ export interface DecisionReplayDifference {
   readonly now: HistoryEntry | Unchanged | AllocationRequest
 }
 
-/** The result of replaying a decision if this version of Troupe would not change the address or the announcement. */
+/** The result of a replayed decision that would not change the address or the announcement. */
 interface Unchanged {
   readonly type: "unchanged"
   readonly reason?: string
@@ -76,10 +76,7 @@ export function replayDecisions(recorded: readonly (HistoryEntry | RecordedDecis
   return omitUndefined({ nodeName: facts.nodeName, same, differences, unknown })
 }
 
-/**
- * Returns true if a replay gave the recorded result. Ignores the reason text, whose wording may differ between
- * versions.
- */
+/** Returns true if a replay gave the recorded result. Ignores the reason, whose wording may differ between versions. */
 const isSame = (was: Decision, now: DecisionReplayDifference["now"]): boolean =>
   "type" in now &&
   isDeepStrictEqual({ ...was, reason: "", overwrittenBy: "" }, { ...now, reason: "", overwrittenBy: "" })
@@ -160,7 +157,7 @@ class FactStore {
   /** Returns the recorded decision inputs of a Service, `gone` if the Service was deleted, or undefined if they are missing. */
   getService(key: ServiceKey): RecordedServiceState | "gone" | undefined {
     const fact = this.#facts.get(`service ${key}`) as RecordedServiceState | "gone" | undefined
-    // Replaying the deletion of a Service needs no other inputs, so return `gone` even if the recording is incomplete.
+    // Replaying a deletion needs no other inputs, so return `gone` even if the recording is incomplete.
     return this.#isComplete || fact === "gone" ? fact : undefined
   }
 

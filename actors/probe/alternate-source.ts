@@ -14,8 +14,8 @@ export interface SourceDestinationPair {
 const anyLinkLocal = "fe80::1" as Ip
 
 /**
- * Finds a pair of addresses for which the BGP peer has no neighbor configured, and therefore expects no password. The source is a
- * second address of this node, or else both addresses are link-local. Returns undefined if there is no such pair.
+ * Finds source and destination addresses that match no BGP neighbor on the peer, so that the peer expects no password. It uses a
+ * second address of this node, or else link-local addresses. Returns undefined if neither is available.
  */
 export async function findAddressPairWithoutBgpNeighbor(
   { link, peer, gateway }: NextHopToBgpPeer,

@@ -33,7 +33,8 @@ export async function readNeighborRequestStats<Message>(
     replyTo: to,
   })
   const response = await context.ask<Layer2Command, ArpNdpRequestCountsReply>(layer2, buildRequest, answerWithinMs)
-  if (!response.ok) return failAllProbes(probeNames, "the layer 2 thread did not answer in time")
+  if (!response.ok)
+    return failAllProbes(probeNames, "the speaker's layer 2 thread did not return its ARP and NDP counters in time")
   const { requests, requesters } = response.value
   return omitUndefined({
     receivedRequests: probeNames.includes("receivedRequests") ? toProbeSuccess(requests) : undefined,

@@ -13,10 +13,7 @@ import {
 } from "./context.ts"
 import type { Result } from "../../common/result.ts"
 
-/**
- * The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only this range of
- * ports.
- */
+/** The first source port of TCP probes, above Linux's ephemeral range. The socket filter passes only the probes' ports. */
 const firstPort = 61_440
 const ports = 64
 /** The number of probes sent. It rotates the source port, so that concurrent probes are different flows. */
@@ -84,8 +81,7 @@ export class HandshakeProber {
     const result = await new Promise<HandshakeProbeResult>((resolve) => {
       const end = (outcome: Omit<HandshakeProbeResult, "afterMs">) => {
         const afterMs = roundMs(clock.monotonicMs() - sentMs)
-        // Resolve from an immediate callback, because the loop that receives packets does not run promise callbacks between
-        // frames.
+        // Resolve in an immediate callback, because the packet receive loop does not run promise callbacks between frames.
         this.#environment.immediate(() => resolve({ ...outcome, afterMs }))
       }
       const waiting = { segment, isUdp, end }

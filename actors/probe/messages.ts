@@ -27,7 +27,7 @@ export type RunProbesReply =
 export type ProbeThreadProbeName = Exclude<ProbeName, NeighborRequestStatsProbeName>
 export type NeighborRequestStatsProbeName = "receivedRequests" | "clients"
 
-/** A request that the probe thread run probes. The thread sends packets only to the addresses in `subject`. */
+/** A request to the probe thread to run probes. The thread sends packets only to the addresses in `subject`. */
 export interface ProbeThreadRequest {
   readonly kind: "observe"
   readonly probeNames: readonly ProbeThreadProbeName[]
@@ -52,7 +52,6 @@ export interface ServiceProbeTargets {
   readonly leader?: AnnouncingNode
   /** The IP addresses of the BGP-announcing node whose Service ports the `nextHop` probe tests. */
   readonly nextHopAddresses: readonly string[]
-  /** The BGP sessions of this node. */
   readonly sessions: readonly BgpSessionReport[]
 }
 

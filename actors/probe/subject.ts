@@ -4,10 +4,7 @@ import type { ServiceDiagnosisDetails, ServiceDiagnosisTarget } from "../announc
 import type { BgpSessionReport } from "../session/messages.ts"
 import type { EndpointProbeTarget, AnnouncingNode, ServiceProbeTargets } from "./messages.ts"
 
-/**
- * The maximum number of endpoints to probe. This and the following limits bound the duration and the traffic of a
- * probe.
- */
+/** The maximum number of endpoints to probe. This and the following limits bound a probe's duration and traffic. */
 const maxEndpoints = 512
 const maxAddresses = 4
 const maxPorts = 128

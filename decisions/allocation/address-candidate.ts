@@ -21,7 +21,7 @@ export interface AddressReservation {
   readonly probe?: AddressConflictProbeResult
 }
 
-/** The reservations of one pool, by address. */
+/** The reasons to avoid addresses of one pool in new assignments, by address. */
 export type PoolReservations = ReadonlyMap<Ip, AddressReservation>
 
 /** An unassigned address of a pool, with any reasons to prefer another address, such as being retained for another Service. */

@@ -49,8 +49,7 @@ export function* assignAddresses(
     ([{ name }, own]) => ({ kind: "assign", pool: name, terms, addresses: own }) as const,
   )
   const [first, second] = parts
-  // If the addresses come from two pools, first ask the second pool in a dry run. This avoids having to undo the first pool's
-  // assignment when the second pool refuses.
+  // With two pools, ask the second in a dry run first, so that a refusal does not require undoing the first assignment.
   const requests =
     first === undefined || second === undefined
       ? parts
@@ -66,10 +65,7 @@ export function* assignAddresses(
   return ok({ addresses, pool: parts.map(({ pool }) => pool).join(",") })
 }
 
-/**
- * Returns the reserved addresses that a pool without free addresses could assign as a last resort. They are wrapped in a
- * one-element list, as `assignReservedAddresses` expects. The list is empty if the pool offers none.
- */
+/** Returns the reserved addresses that an exhausted pool offers as a last resort, as input for `assignReservedAddresses`. */
 export const listLastResortAddressChoices = (
   refusal: AllocationRefusal,
 ): readonly (readonly AllocationCandidateAddress[])[] =>

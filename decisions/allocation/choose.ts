@@ -149,8 +149,8 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
   for (const tier of [pinned, open])
     for (const families of options)
       for (const { name: pool } of tier) {
-        // Skip a pool that can provide both IP families only by using a reserved address. If the Service got a single free
-        // address from that pool, `addFamily` would later complete the pair with the reserved address.
+        // Skip a pool that needs a reserved address to provide both IP families. Taking its one free address would not help,
+        // because `addFamily` would then add the reserved address anyway.
         if (!acceptable.includes(families) || offers.has(pool)) continue
         const response = yield { kind: "take", pool, terms, families, keep: [] }
         if (response.ok)
@@ -159,8 +159,7 @@ function* chooseFromAnyPool(context: AllocationContext, options: FamilyOptions):
         const [addresses] = listLastResortAddressChoices(response.error)
         if (addresses === undefined) continue
         offers.set(pool, { addresses, families })
-        // A PreferDualStack Service should rather take addresses that are retained for other Services than get only one IP
-        // family.
+        // For a PreferDualStack Service, getting both IP families matters more than another Service's retained address.
         if (addresses.every(({ knownUse }) => knownUse === undefined))
           acceptable = options.slice(0, options.indexOf(families) + 1)
       }

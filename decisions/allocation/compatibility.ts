@@ -46,19 +46,14 @@ export function rankPoolsForAutoAssignment(service: ServiceIdentity, pools: Pool
   }
 }
 
-/**
- * Returns true if the pool's `serviceAllocation` selects the Service explicitly. The pool must already pass `checkPoolAccess`.
- */
+/** Returns true if the pool's `serviceAllocation` explicitly selects the Service. Call `checkPoolAccess` first. */
 export const doesPoolSelectService = (
   { allocation }: Pool,
   { namespace }: Pick<ServiceIdentity, "namespace">,
 ): boolean =>
   allocation !== undefined && (allocation.namespaces.has(namespace) || allocation.serviceSelectors.length > 0)
 
-/**
- * Returns true if the pool may assign addresses automatically to this Service, that is, even if the Service does not name the
- * pool.
- */
+/** Returns true if the pool may assign addresses to this Service even if the Service does not request the pool. */
 export const canPoolAutoAssignToService = (pool: Pool, service: ServiceIdentity): boolean =>
   pool.autoAssign &&
   checkPoolAccess(pool, service) === undefined &&

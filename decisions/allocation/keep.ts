@@ -19,9 +19,7 @@ import {
   getRequestedPools,
 } from "./request.ts"
 
-/**
- * The result of checking whether a Service can keep its current addresses. `settled` means that no further allocation is needed.
- */
+/** Whether a Service can keep its current addresses. `settled` means that no further allocation is needed. */
 export type KeepAddressesResult =
   /** The Service keeps its address, and may get a second one of the other IP family. */
   | { readonly kind: "holds"; readonly addresses: readonly Ip[]; readonly pool: string }

@@ -29,15 +29,15 @@ export interface AllocationResult {
   /** The desired `status.loadBalancer.ingress`. */
   readonly ingress: readonly string[]
   /**
-   * The pool's name, or two names separated by a comma. If it is absent while `ingress` is not empty, the Service's addresses and
-   * pool annotation are left as they are.
+   * The pool's name, or two comma-separated names. If it is absent although `ingress` has addresses, the Service's addresses and
+   * pool annotation stay unchanged.
    */
   readonly pool?: string
   /** True if the Service must be requeued when another Service releases an address or port. */
   readonly isWaitingForRelease: boolean
 }
 
-/** A Kubernetes Event without its involved object. */
+/** A Kubernetes Event that is yet to be sent for a Service. */
 export interface PendingServiceEvent {
   readonly type: "Normal" | "Warning"
   readonly reason: string
@@ -85,25 +85,25 @@ export const getStatusAddresses = ({ ingress }: ServiceFacts): readonly string[]
  */
 export function buildAllocationVerdict(
   { service, pools, reasons, events }: AllocationContext,
-  conclusion: AllocationResult,
+  result: AllocationResult,
 ): AllocationVerdict {
-  const { ingress, pool } = conclusion
+  const { ingress, pool } = result
   const isUntouched = pool === undefined && ingress.length > 0
   const present = getStatusAddresses(service)
   const hasMoved = !isUntouched && (present.length !== ingress.length || present.some((ip, i) => ip !== ingress[i]))
   const annotations: Record<string, string | undefined> = {}
   if (!isUntouched && service.annotations[allocatedFromPoolAnnotation] !== pool)
     annotations[allocatedFromPoolAnnotation] = pool
-  const condition = buildAddressCondition(service, pools, reasons, conclusion)
+  const condition = buildAddressCondition(service, pools, reasons, result)
   const hasChanged =
     hasMoved ||
     Object.keys(annotations).length > 0 ||
-    needsAddressConditionUpdate(service, condition, conclusion.isWaitingForRelease)
+    needsAddressConditionUpdate(service, condition, result.isWaitingForRelease)
   // Warn about deprecated annotations only when the Service is updated. Otherwise every reconcile would repeat the warnings.
   const deprecations = hasChanged ? buildDeprecationEvents(service) : []
   return {
     decision: {
-      ...conclusion,
+      ...result,
       annotations,
       condition,
       hasChanged,

@@ -13,10 +13,7 @@ export interface PendingStatusWrite {
   readonly isWritten: boolean
   /** The Service's resource versions that are known to be older than this write. */
   readonly basedOn: readonly string[]
-  /**
-   * The outdated values of `status.loadBalancer.ingress` that the watch may still deliver: the value before the decision, and the
-   * values of earlier writes.
-   */
+  /** Outdated values of `status.loadBalancer.ingress` that the watch may still deliver, including those of earlier writes. */
   readonly baseIngresses: readonly (readonly string[])[]
 }
 
@@ -25,9 +22,8 @@ export const getIngressIps = ({ ingress }: ServiceFacts): readonly string[] =>
   ingress.map(({ ip }) => ip).filter((ip) => ip !== "")
 
 /**
- * Returns true if the Service from the watch (`facts`) does not include the controller's status write yet. After the write has
- * succeeded, every resource version that is not in `basedOn` includes it. Before that, a new resource version may come from an
- * unrelated change, so the status is compared as well.
+ * Returns true if the watched Service (`facts`) does not show the controller's status write yet. Once the write has succeeded,
+ * the resource version decides. Until then, a new version may stem from an unrelated change, so the addresses are compared too.
  */
 export function isStatusWritePending(pendingWrite: PendingStatusWrite, facts: ServiceFacts): boolean {
   if (pendingWrite.uid !== facts.uid) return false

@@ -42,7 +42,7 @@ interface AddressUsers {
   sharers: readonly AddressSharingConstraints[]
 }
 
-/** Options of a request that a pool assign addresses. */
+/** Options for assigning addresses from a pool. */
 export interface PoolAssignOptions {
   /** If true, the pool returns the result without changing anything. */
   readonly dryRun?: boolean

@@ -27,9 +27,7 @@ export type AllocationRefusal =
       readonly cause: "key" | "pods"
     }
   | { readonly kind: "port-in-use"; readonly address: Ip; readonly port: string; readonly holder: ServiceKey }
-  /**
-   * The pool has no free address in one of the `wanted` IP families. `free` lists the families in which it still has addresses.
-   */
+  /** The pool is exhausted in one of the `wanted` IP families. `free` lists the families that still have addresses. */
   | {
       readonly kind: "pool-exhausted"
       readonly pool: string
@@ -224,7 +222,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
     case "address-in-use":
       return `${reason.address} is also ${reason.use}`
     case "retention-overridden":
-      return `${reason.address} was retained for ${reason.service}, but no other address is free`
+      return `${reason.address} was retained for ${reason.service}, but is reassigned because no other address is free`
     case "not-probed":
       return reason.cause === "timed-out"
         ? `${reason.address} was assigned without a conflict probe because no speaker returned a result in time`
@@ -241,7 +239,7 @@ export function describeAllocationReason(reason: AllocationReason): string {
 function describeRestoreFailure(cause: string | AllocationRefusal): string {
   if (typeof cause === "string") return `it is ${cause}`
   return cause.kind === "sharing-conflict"
-    ? `it is assigned to ${cause.others.join(", ")}`
+    ? `the address is assigned to ${cause.others.join(", ")}`
     : describeAllocationRefusal(cause)
 }
 

@@ -10,9 +10,7 @@ export const allocatedFromPoolAnnotation = "metallb.io/ip-allocated-from-pool"
 /** MetalLB's former annotation prefix, which is still accepted. */
 export const deprecatedAnnotationPrefix = "metallb.universe.tf"
 
-/**
- * Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value.
- */
+/** Reads a MetalLB annotation. The current prefix takes precedence over the deprecated one, even with an empty value. */
 const readAnnotation = ({ annotations }: ServiceFacts, name: string): string =>
   annotations[`metallb.io/${name}`] ?? annotations[`${deprecatedAnnotationPrefix}/${name}`] ?? ""
 
@@ -87,9 +85,7 @@ export const isOnlyOneDualStackIpRequested = (
   requested.length === 1 &&
   requested.every((ip) => current.includes(ip))
 
-/**
- * Reads what determines whether a Service can share an address: its `allow-shared-ip` value, ports and selector, as in MetalLB.
- */
+/** Reads what determines whether a Service can share an address, as in MetalLB: `allow-shared-ip`, ports and selector. */
 export function getAddressSharingConstraints(service: ServiceFacts): AddressSharingConstraints {
   const selector = Object.entries(service.selector).sort(([a], [b]) => (a < b ? -1 : 1))
   return {

@@ -16,7 +16,7 @@ type Pools = ReadonlyMap<string, Pool>
 export interface ExtraAllocationInputs {
   /** Addresses that a Service of this namespace and name had, in order of preference. */
   readonly retained?: readonly Ip[]
-  /** Those of the Service's previous, requested and current addresses that are also used elsewhere, for example by a node. */
+  /** The Service's previous, requested or current addresses that are also used elsewhere, for example by a node. */
   readonly knownUses?: AddressesInUse
   /**
    * Controls the ARP or NDP probe that checks a new address for conflicts. With `required`, the probe must run first if the pool

@@ -15,8 +15,8 @@ import { findPoolContainingAddresses } from "./pool-index.ts"
 import { getAddressSharingConstraints } from "./request.ts"
 
 /**
- * How long a Service's address from a deleted pool is remembered after the Service got another address. When pools are deleted
- * one after another, a Service briefly gets addresses from the remaining pools. The original address is the one to restore later.
+ * How long an address from a deleted pool is remembered after its Service got a replacement. If pools are deleted one by one, a
+ * Service briefly gets addresses from the remaining pools, but its original address should be restored later.
  */
 const replacementGraceMs = 60_000
 
@@ -75,8 +75,8 @@ export class AddressRetentionTable {
   }
 
   /**
-   * Merges in the changes that another controller made to the saved records, from version `base` to version `stored`. Records of
-   * Services that currently hold addresses are not changed. A merged record counts as released until `update` is called for it.
+   * Applies another controller's changes to the saved records, which are the differences between `base` and `stored`. Services
+   * that currently hold addresses are skipped. Each merged record counts as released until `update` is called for it.
    */
   merge(base: AddressRetentionRecords, stored: AddressRetentionRecords, nowMs: number): void {
     for (const key of new Set([...base.keys(), ...stored.keys()])) {

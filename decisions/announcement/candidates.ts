@@ -34,22 +34,15 @@ export type ElectionExclusionReason =
 
 /** The inputs of the election that chooses the node that answers ARP and NDP for a Service. */
 export interface Layer2ElectionContext {
-  /**
-   * The addresses to elect a node for. The first one is the input of the election hash. The elected node announces all of them.
-   */
+  /** The addresses that the elected node announces. The first one is the input of the election hash. */
   readonly ips: readonly [Ip, ...Ip[]]
-  /**
-   * All L2Advertisements that select the Service, including those that do not select this node, so that all speakers
-   * find the same candidates.
-   */
+  /** All L2Advertisements that select the Service, on any node, so that all speakers find the same candidates. */
   readonly advertisements: readonly L2Advertisement[]
   /** The endpoints per node. Undefined unless `externalTrafficPolicy` is Local. */
   readonly local: LocalEndpointCounts | undefined
-  /** The ranking criterion that prefers nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
+  /** The election's preference for nodes with a ready local endpoint. Empty while any MetalLB speaker is running. */
   readonly preferred: Pick<ElectionRankingCriteria, "local">
-  /**
-   * The node whose own IP address is one of `ips`. Only that node can be elected. Undefined while any MetalLB speaker is running.
-   */
+  /** The node whose own IP address is in `ips`. Only it can be elected. Undefined while any MetalLB speaker is running. */
   readonly owner: string | undefined
   readonly policies: ActiveElectionPolicies | undefined
   readonly view: ClusterView
@@ -215,9 +208,9 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
     case "no-local-endpoint":
       return "externalTrafficPolicy is Local and the node has no ready endpoint"
     case "address-of-other-node":
-      return "the address is the IP address of another node"
+      return "the Service's address is another node's own IP address"
     case "link-down":
-      return "its interface to the address's network is down"
+      return "its link to the network of the Service's address is down"
     case "drain-unsupported":
       return "its speaker does not support drains and still elects the drained node"
     case "network-unavailable":
@@ -232,6 +225,9 @@ export function describeElectionExclusion(reason: ElectionExclusionReason): stri
 
 /** Returns the L2Advertisements under which the election policy `subnet-aware` lets this node announce the addresses. */
 export const filterAdvertisementsBySubnet = (
-  covering: readonly L2Advertisement[],
+  advertisements: readonly L2Advertisement[],
   { ips, policies, view }: Layer2ElectionContext,
-) => covering.filter((advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined)
+) =>
+  advertisements.filter(
+    (advertisement) => findSubnetMismatch(advertisement, view.nodeName, ips, policies) === undefined,
+  )

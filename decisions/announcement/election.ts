@@ -5,13 +5,9 @@ import type { LocalEndpointCounts } from "./endpoints.ts"
 /** A node that is a candidate in a layer 2 election, with the values by which it is ranked. */
 export interface RankedElectionCandidate {
   readonly node: string
-  /**
-   * The number of Services on the address that have `externalTrafficPolicy: Local` and no endpoint on this node. Absent means 0.
-   */
+  /** The number of Services on the address with `externalTrafficPolicy: Local` and no endpoint on the node. Absent means 0. */
   readonly unserved?: number
-  /**
-   * The number of Services with `externalTrafficPolicy: Local` whose endpoints on this node are all terminating. Absent means 0.
-   */
+  /** The number of Services with `externalTrafficPolicy: Local` that have only terminating endpoints on the node. Absent means 0. */
   readonly terminating?: number
   /** Under the election policy `sticky`, the sequence number (epoch) of the node's claim to the address. The highest one wins. */
   readonly claim?: number
@@ -26,7 +22,7 @@ export interface RankedElectionCandidate {
 /** Troupe's additional criteria for ranking nodes in an election. They are compared before MetalLB's score and hash. */
 export interface ElectionRankingCriteria {
   readonly local?: LocalEndpointCounts
-  /** By node, the sequence number (epoch) of its claim to the address under the election policy `sticky`. */
+  /** The sequence number (epoch) of each node's claim to the address under the election policy `sticky`. */
   readonly claims?: ReadonlyMap<string, number>
   readonly spread?: readonly string[]
 }

@@ -15,16 +15,18 @@ export interface NodeEligibility {
  * case, only speakers that support drains are candidates. If there is no such speaker, the drained node keeps the address.
  */
 export function selectElectionCandidates(
-  checked: readonly NodeEligibility[],
+  eligibilities: readonly NodeEligibility[],
   withoutDrainSupport: ReadonlySet<string>,
   findLeader: (nodes: readonly string[]) => string | undefined,
 ): { readonly candidates: readonly string[]; readonly reasons: Layer2AnnouncementReason[] } {
-  const eligible = checked.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
+  const eligible = eligibilities.flatMap(({ node, reason }) => (reason === undefined ? [node] : []))
   const listExclusions = (without?: string): Layer2AnnouncementReason[] =>
-    checked.flatMap(({ node, reason }) =>
+    eligibilities.flatMap(({ node, reason }) =>
       reason === undefined || node === without ? [] : [{ rule: "candidate-excluded", node, reason } as const],
     )
-  const drained = new Map(checked.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])))
+  const drained = new Map(
+    eligibilities.flatMap(({ node, reason }) => (isIgnoredByMetallb(reason) ? [[node, reason]] : [])),
+  )
   const incompatibleNodes = eligible.filter((node) => withoutDrainSupport.has(node))
   const first =
     incompatibleNodes.length === 0 || drained.size === 0 ? undefined : findLeader([...eligible, ...drained.keys()])

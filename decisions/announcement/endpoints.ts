@@ -18,21 +18,16 @@ export const listEndpointNodes = (endpoints: readonly EndpointSliceEntry[]): Rea
 /** Returns true for `externalTrafficPolicy: Local`. */
 export const hasLocalTrafficPolicy = (service: ServiceFacts): boolean => service.externalTrafficPolicy === "Local"
 
-/** Returns false for an endpoint that serves only while it terminates, and for one that does not serve. */
+/** Returns true if the endpoint's `ready` condition is true or unset. */
 export const isEndpointReady = (endpoint: EndpointSliceEntry): boolean => endpoint.ready !== false
 
-/** Counts which nodes have endpoints for the Services in an election that have `externalTrafficPolicy: Local`. */
+/** Endpoint counts per node for those Services in a layer 2 election that have `externalTrafficPolicy: Local`. */
 export interface LocalEndpointCounts {
   /** The number of Services in the election that have `externalTrafficPolicy: Local`. */
   readonly services: number
-  /**
-   * For each node, the number of Services that have a serving endpoint on it, and the number that have a ready one. Nodes without
-   * a serving endpoint are omitted.
-   */
+  /** By node, the number of Services with a serving endpoint there, and with a ready one. Nodes with neither are omitted. */
   readonly byNode: ReadonlyMap<string, { readonly serving: number; readonly ready: number }>
-  /**
-   * True if all Services in the election have `externalTrafficPolicy: Local`. A node without an endpoint is then not a candidate.
-   */
+  /** True if all Services in the election have `externalTrafficPolicy: Local`, so a candidate must have an endpoint. */
   readonly isRequired: boolean
 }
 

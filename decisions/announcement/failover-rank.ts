@@ -24,28 +24,20 @@ export interface FailoverRank {
   readonly interfaces: "all" | readonly string[]
   /** The nodes that rank before this node in the election, best first. Nodes without a speaker are omitted. */
   readonly ahead: readonly string[]
-  /**
-   * Set if more than `maxLiveSpeakersAheadOfStandby` live speakers rank before this node. This node is then not a fail-over standby, and
-   * `ahead` is incomplete.
-   */
+  /** Set if this node ranks too low to be a standby (see `maxLiveSpeakersAheadOfStandby`). `ahead` is then incomplete. */
   readonly isDistant?: true
-  /**
-   * By node in `ahead`, the interfaces on which that node announces. Nodes that use all interfaces are omitted. Absent if empty.
-   */
+  /** The interfaces on which each node in `ahead` announces. Nodes that use all interfaces are omitted. Absent if empty. */
   readonly interfacesOf?: Readonly<Record<string, readonly string[]>>
   /**
-   * Nodes that a speaker with outdated gossip would also rank before this node. That speaker may not know yet that those nodes
-   * are drained, or that this node has claimed the address (policy `sticky`). Absent if there are none.
+   * Additional nodes that outrank this node in the view of a speaker with outdated gossip. Such a speaker may have missed their
+   * drain, or this node's claim under the election policy `sticky`. Absent if there are none.
    */
   readonly aheadWithStaleGossip?: readonly string[]
-  /**
-   * Set if the election policy `sticky` applies, which keeps an address on the node that claimed it. `isDefaultLeader` is true if
-   * this node would be elected even if no node had claimed the address.
-   */
+  /** Set under the election policy `sticky`. `isDefaultLeader` is true if this node would win without any claims. */
   readonly sticky?: { readonly isDefaultLeader: boolean }
 }
 
-/** The maximum number of live speakers that may rank before a node, for that node to be a fail-over standby for an address. */
+/** A node is a fail-over standby for an address only if at most this many live speakers outrank it. */
 export const maxLiveSpeakersAheadOfStandby = 4
 /**
  * The maximum number of dead speakers in `FailoverRank.ahead`. Dead speakers are listed because one that is only cut off from

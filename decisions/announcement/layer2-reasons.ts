@@ -46,9 +46,9 @@ export function describeLayer2AnnouncementReason(reason: Layer2AnnouncementReaso
     case "no-candidates":
       return "no node is a candidate"
     case "shared-address":
-      return `the address is shared with ${reason.services.join(", ")}, so one node is elected for all of them`
+      return `the address is shared with ${reason.services.join(", ")}, so one node is elected for all these Services`
     case "leader-lacks-endpoint":
-      return `${reason.leader} announces the shared address for ${reason.services.join(", ")} and has no endpoint of this Service, whose externalTrafficPolicy is Local`
+      return `${reason.leader} announces the shared address for ${reason.services.join(", ")} but has no endpoint of this Service, whose externalTrafficPolicy is Local`
     case "election":
       return `candidates for ${reason.ip} in election order: ${reason.candidates.map(describeRanked).join(", ")}`
     case "interfaces":

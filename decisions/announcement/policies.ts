@@ -12,17 +12,11 @@ export type ElectionPolicyInputs =
   | {
       readonly kind: "on"
       readonly subnets: ReadonlyMap<string, NodeSubnets>
-      /**
-       * The claims under the election policy `sticky`: by address hash (`hashIpAddress`) and node, the sequence number of the
-       * claim.
-       */
+      /** The sequence number of each claim under the election policy `sticky`, keyed by `hashIpAddress` and then by node. */
       readonly claims: ReadonlyMap<number, ReadonlyMap<string, number>>
       readonly spread: SpreadPolicyAssignment
     }
-  /**
-   * Election policies are off, because a speaker does not support them or fast fail-over is off. MetalLB's order
-   * applies.
-   */
+  /** Election policies are off because a speaker lacks support or fast fail-over is off. MetalLB's order applies. */
   | { readonly kind: "off"; readonly reason: string }
 
 /** The subnets that a speaker publishes by gossip. `interface` is the `hashInterfaceName` of the interface's name. */
@@ -32,9 +26,7 @@ export interface NodeSubnets {
   readonly list: readonly { readonly interface: number; readonly prefix: Prefix }[]
 }
 
-/**
- * Explains how an election policy, such as `sticky` or `spread`, affected the choice of the announcing node, or why it did not.
- */
+/** How an election policy, such as `sticky` or `spread`, affected the election, or why it had no effect. */
 export type ElectionPolicyReason =
   | { readonly rule: "policies-off"; readonly policies: readonly ElectionPolicy[]; readonly reason: string }
   /** The effect of the policies is unknown, because `troupe explain` and `troupe plan` have no access to gossip. */
@@ -97,9 +89,7 @@ export function getElectionRankingCriteria(
   return omitUndefined({ claims, spread })
 }
 
-/**
- * Returns a reason that names the election policy (`sticky` or `spread`) that chose the leader. The list is empty if none did.
- */
+/** Returns the reason that names the election policy (`sticky` or `spread`) that chose the leader, or an empty list. */
 export function listElectionPolicyReasons(
   ip: Ip,
   leader: { readonly node: string; readonly claim?: number; readonly place?: number } | undefined,
@@ -171,13 +161,13 @@ export function describeElectionPolicyReason(reason: ElectionPolicyReason): stri
     case "policies-off":
       return `election policy ${reason.policies.join(", ")} is off: ${reason.reason}`
     case "policies-unknown":
-      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip; \`troupe status layer2\` shows the elected node`
+      return `election policy ${reason.policies.join(", ")} is not evaluated here, because it depends on gossip. Run \`troupe status layer2\` to see the elected node`
     case "policy-not-shared":
-      return `election policy ${reason.policy} is ignored, because ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
+      return `election policy ${reason.policy} is ignored, because L2Advertisement ${reason.advertisements.join(", ")} also selects the Service and does not set this policy`
     case "kept":
-      return `election policy sticky: ${reason.node} has claimed ${reason.ip} in epoch ${reason.epoch}`
+      return `${reason.node} has claimed ${reason.ip} under the election policy sticky (epoch ${reason.epoch})`
     case "spread":
-      return `election policy spread: ${reason.node} is assigned ${reason.has} of the ${reason.of} addresses that use this policy`
+      return `the election policy spread assigns ${reason.has} of its ${reason.of} addresses to ${reason.node}`
   }
 }
 

@@ -5,10 +5,7 @@ import { prefixContains } from "../../protocols/prefix.ts"
 
 /** The pool of a Service. For addresses from two pools it is their combination, named `a,b`. */
 export interface ServicePool extends Pool {
-  /**
-   * The one address to announce by layer 2. It is set if the Service has addresses from two pools, and only one pool uses layer
-   * 2.
-   */
+  /** The only address to announce by layer 2. Set if the Service has addresses from two pools and just one pool uses layer 2. */
   readonly layer2Ips?: readonly [Ip]
 }
 

@@ -111,13 +111,13 @@ export function describeCommonAnnouncementReason(reason: CommonAnnouncementReaso
     case "deleted":
       return "the Service does not exist"
     case "other-class":
-      return `its load-balancer class is ${reason.serviceClass ?? "unset"}, but the speaker's is ${reason.ownClass ?? "unset"}`
+      return `the Service's load-balancer class is ${reason.serviceClass ?? "unset"}, but the speaker's is ${reason.ownClass ?? "unset"}`
     case "not-load-balancer":
-      return `its type is ${reason.type}, not LoadBalancer`
+      return `the Service's type is ${reason.type}, not LoadBalancer`
     case "no-address":
       return "no address is allocated"
     case "invalid-address":
-      return `'${reason.text}' in its status is not an IP address`
+      return `'${reason.text}' in the Service's status is not an IP address`
     case "address-not-allowed":
       return `no single pool contains ${reason.ips.join(", ")}`
     case "pool":

@@ -21,10 +21,7 @@ import { maxDeadSpeakersInFailoverRank, maxLiveSpeakersAheadOfStandby } from "./
 export interface ElectionShortlist {
   /** The sorted names of the nodes that the layer 2 election must consider, including this speaker's own node. */
   readonly nodes: readonly string[]
-  /**
-   * The lowest-ranked candidate on the shortlist, which another node must outrank to be added. Absent if all candidates are
-   * listed.
-   */
+  /** The last candidate on the shortlist. A node must outrank it to be added. Absent if all candidates are listed. */
   readonly cutoff?: RankedElectionCandidate
 }
 
@@ -94,7 +91,7 @@ function buildContext({ service, endpoints, view, shared }: Layer2ElectionInput)
     : buildElectionContext(service, found.ips, advertisements, endpoints, view, shared)
 }
 
-/** Computes a node's sort key without the policies `sticky` and `spread`. The nodes that they prefer are always shortlisted. */
+/** Computes a node's sort key, ignoring the policies `sticky` and `spread`, whose preferred nodes are always shortlisted. */
 const rankNode = ({ ips, advertisements, preferred }: Layer2ElectionContext, node: string): RankedElectionCandidate =>
   toRankedElectionCandidate(node, ips[0], computeNodePreferenceScore(node, advertisements), preferred)
 

@@ -12,12 +12,9 @@ export interface SpreadPolicyAddress {
 
 /** The assignment of addresses to nodes under the election policy `spread`, which balances the addresses per node. */
 export interface SpreadPolicyAssignment {
-  /**
-   * By address, the nodes that should announce it, in order of preference: the node it gets when all nodes are up, the node it
-   * gets now, and its fail-over node.
-   */
+  /** The preferred nodes for each address, in order: its node when all nodes are up, its current node, and its standby. */
   readonly orders: ReadonlyMap<Ip, readonly string[]>
-  /** By node, the number of addresses that the policy `spread` currently assigns to it. */
+  /** The number of addresses that the election policy `spread` currently assigns to each node. */
   readonly shares: ReadonlyMap<string, number>
 }
 
@@ -66,21 +63,21 @@ export function spreadAddressesOverNodes(entries: readonly SpreadPolicyAddress[]
 }
 
 /**
- * Chooses a node for each address, stores it in `into`, and increments that node's address count in `loads`. Addresses with more
+ * Chooses a node for each address, stores it in `nodeByAddress`, and increments its count in `loads`. Addresses with more
  * eligible nodes are placed first.
  */
 function layOut(
   entries: readonly SpreadPolicyAddress[],
   getNodes: (entry: SpreadPolicyAddress) => readonly string[],
   loads: Loads,
-  into: Map<Ip, string>,
+  nodeByAddress: Map<Ip, string>,
 ): void {
   const groups = Map.groupBy(entries, (entry) => getNodes(entry).join())
   const inOrder = [...groups.entries()]
     .map(([key, group]) => ({ key, group, nodes: group[0] === undefined ? [] : getNodes(group[0]) }))
     .filter(({ nodes }) => nodes.length > 0)
     .sort((a, b) => b.nodes.length - a.nodes.length || (a.key < b.key ? -1 : 1))
-  for (const { group, nodes } of inOrder) placeEvenly(group, nodes, loads, into)
+  for (const { group, nodes } of inOrder) placeEvenly(group, nodes, loads, nodeByAddress)
 }
 
 /**
@@ -91,7 +88,7 @@ function placeEvenly(
   entries: readonly SpreadPolicyAddress[],
   nodes: readonly string[],
   loads: Loads,
-  into: Map<Ip, string>,
+  nodeByAddress: Map<Ip, string>,
 ): void {
   const current = nodes.map((node) => loads.get(node) ?? 0)
   const { full, extra } = computeEvenLoad(current, entries.length)
@@ -100,16 +97,16 @@ function placeEvenly(
   pairs.sort((a, b) => a.distance - b.distance || (a.ip < b.ip ? -1 : 1))
   for (const { ip, node } of pairs) {
     const load = loads.get(node) ?? 0
-    if (load > full || into.has(ip) || (load === full && extraLeft === 0)) continue
+    if (load > full || nodeByAddress.has(ip) || (load === full && extraLeft === 0)) continue
     if (load === full) extraLeft--
-    into.set(ip, node)
+    nodeByAddress.set(ip, node)
     addLoad(loads, node)
   }
 }
 
 /**
- * Computes the most even distribution of `more` additional addresses over nodes. `loads` has each node's current address count.
- * Afterwards every node has at least `full` addresses, and `extra` of the nodes with exactly that many get one more.
+ * Distributes `more` new addresses evenly over nodes whose current address counts are `loads`. The least loaded nodes are filled
+ * up to `full` addresses each. The remaining `extra` addresses go to different nodes at that level.
  */
 function computeEvenLoad(loads: readonly number[], more: number): { readonly full: number; readonly extra: number } {
   const sorted = loads.toSorted((a, b) => a - b)

@@ -44,7 +44,7 @@ export type AnnouncementChangeEvent =
       readonly announcement: ServiceAnnouncement
     }
   | { readonly kind: "interfaces-missing"; readonly ips: readonly Ip[]; readonly interfaces: readonly string[] }
-  /** The Service is no longer announced at all. This is not emitted while either BGP or layer 2 still announces it. */
+  /** The Service is no longer announced by either BGP or layer 2. */
   | {
       readonly kind: "withdrawn"
       readonly protocol: AnnouncementProtocol

@@ -37,7 +37,7 @@ function checkNodeAddress(
     .find(({ internalIPs, externalIPs = [] }) => [...internalIPs, ...externalIPs].some((ip) => ip === address))?.name
   const described = `${address}${pool === undefined ? "" : ` (pool ${pool.name})`}`
   if (owner === undefined) return buildPassedCheck({ address }, described)
-  const measured = `${described} is the address of ${owner}`
+  const measured = `${described} is the address of node ${owner}`
   if (owner === announced.layer2?.node || nodes.size === 1) return buildPassedCheck({ address }, measured)
   return buildFailedCheck(
     { address },
@@ -181,7 +181,7 @@ function explainReason(
 
 const explainInvalidRequest = ({ service }: DiagnosisInput): FailureCauseExplanation => ({
   cause: "request-invalid",
-  reason: "its address request is invalid",
+  reason: "the Service's address request is invalid",
   fix: [{ text: "Correct the request", run: `kubectl -n ${service.namespace} edit service ${service.name}` }],
 })
 
@@ -199,7 +199,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
           reason: `the requested pool ${quoteUntrustedText(refusal.pool)} does not exist in namespace ${installNamespace}`,
           fix: [
             {
-              text: "Correct the annotation metallb.io/address-pool. To list the pools",
+              text: "Set the annotation metallb.io/address-pool to an existing pool. To list the pools, run",
               run: `kubectl -n ${installNamespace} get ipaddresspools`,
             },
           ],
@@ -231,7 +231,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
       if (refusal.cause === "pods")
         return {
           cause: "shared-address-other-pods",
-          reason: `it cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
+          reason: `the Service cannot share an address with ${formatList(refusal.others)}, whose traffic policy or selector differs`,
           fix: [
             {
               text: "Set externalTrafficPolicy to Cluster on both Services, or to Local with the same selector",
@@ -244,7 +244,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
         reason: `the requested address is in use by ${formatList(refusal.others)}`,
         fix: [
           {
-            text: "Request another address, or give both Services the same metallb.io/allow-shared-ip and different ports",
+            text: "Request another address, or give both Services the same metallb.io/allow-shared-ip annotation and different ports",
           },
         ],
       }
@@ -252,7 +252,7 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
       return {
         cause: "port-in-use",
         reason: `${refusal.holder} already uses port ${refusal.port} on the shared address`,
-        fix: [{ text: "Use another port, or another address", run: edit }],
+        fix: [{ text: "Change the Service's port, or request another address", run: edit }],
       }
     case "address-excluded":
     case "address-conflict":
@@ -264,14 +264,14 @@ function explainRefusal(input: DiagnosisInput, refusal: AllocationRefusal): Fail
     case "request-family":
       return {
         cause: "request-invalid",
-        reason: "the requested addresses do not match its IP families",
-        fix: [{ text: "Request addresses of the families in spec.ipFamilies", run: edit }],
+        reason: "the requested addresses do not match the Service's IP families",
+        fix: [{ text: "Request addresses whose IP families match spec.ipFamilies", run: edit }],
       }
     case "request-pool":
       return {
         cause: "request-invalid",
         reason: `the requested address is not in the requested pool ${quoteUntrustedText(refusal.pool)}`,
-        fix: [{ text: "Remove either the address request or the pool request", run: edit }],
+        fix: [{ text: "Remove either the requested address or the requested pool from the Service", run: edit }],
       }
     case "none-available":
     case "probe-pending":
@@ -307,8 +307,8 @@ function explainExhaustedPools(
     cause: "pool-lacks-family",
     reason:
       families.length > 1
-        ? "it requires IPv4 and IPv6 from one pool, and no available pool has both"
-        : `it requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
+        ? "the Service requires IPv4 and IPv6 from one pool, and no available pool has both"
+        : `the Service requires an ${families.join()} address, and ${subject} no ${families.join()} range`,
     fix: [
       { text: "Add an address range of the missing IP family to the pool", run },
       { text: "Or change ipFamilyPolicy and ipFamilies of the Service" },

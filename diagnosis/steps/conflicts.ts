@@ -45,10 +45,10 @@ function explainOtherHost(input: DiagnosisInput, address: string, mac: string): 
         : [`In the nodes' neighbor tables, ${mac} also has the address ${formatList(addresses)}.`],
     candidates: [
       { text: "Another host uses the address, either statically or from a DHCP range that overlaps the pool" },
-      { text: "The host is a router with proxy ARP, or another load balancer" },
+      { text: "The answering host is a router with proxy ARP, or another load balancer" },
     ],
-    fix: [{ text: "Remove the address from that host or from the pool" }],
-    commands: [{ text: "Look up the MAC address on the switch to find the port of that host" }],
+    fix: [{ text: "Remove the address from the other host or from the pool" }],
+    commands: [{ text: "Look up the MAC address on the switch to find the port of the other host" }],
   }
 }
 
@@ -65,7 +65,7 @@ function explainOtherNode(
   if (owner !== undefined)
     return {
       cause: "node-kernel-answers",
-      reason: `the kernel of ${other} also answers for the address, which is assigned to ${owner.name}`,
+      reason: `the kernel of ${other} also answers for the address, which is assigned to its interface ${owner.name}`,
       fix: [
         owner.name === "kube-ipvs0"
           ? {
@@ -107,13 +107,13 @@ function explainOtherNode(
     certainty: "probable",
     reason: `${other} answers for the address, although ${leader} is elected`,
     candidates: [
-      { text: "The speakers disagree about the election", run: "troupe status layer2" },
+      { text: "The speakers disagree about which node is elected", run: "troupe status layer2" },
       {
-        text: `The kernel of ${other} answers, for example because kube-proxy uses IPVS without strictARP. Check on that node`,
+        text: `The kernel of ${other} answers, for example because kube-proxy uses IPVS without strictARP. On ${other}, run`,
         run: `ip route get ${address}`,
       },
       {
-        text: `Another program on ${other} answers, such as kube-vip, Cilium or a second speaker`,
+        text: `Another program on ${other} answers for the address, such as kube-vip, Cilium or a second speaker`,
         run: `kubectl get pods -A --field-selector spec.nodeName=${other}`,
       },
     ],

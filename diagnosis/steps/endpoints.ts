@@ -39,7 +39,7 @@ export function checkEndpoints(
     const checks = [...Map.groupBy(used, ({ port }) => port)].map(([port, all]) => {
       const subject = { node, protocol: "TCP", port }
       return all.every(({ outcome }) => outcome === "accepted")
-        ? buildPassedCheck(subject, `${all.length} of ${all.length} accept connections on port ${port}`)
+        ? buildPassedCheck(subject, `${all.length} of ${all.length} endpoints accept connections on port ${port}`)
         : buildFailedCheck(subject, explainEndpointFailure(input, node, port, all))
     })
     if (observation.omitted > 0)
@@ -50,7 +50,7 @@ export function checkEndpoints(
         ),
         ...checks,
       ]
-    // Having no ready endpoint is not a failure here, because terminating ones may still serve. `checkServicePortsReachable` tests that.
+    // A node without a ready endpoint may still serve through terminating ones. `checkServicePortsReachable` tests that.
     return checks.length > 0 ? checks : { node, result: "not-applicable", message: `${node} has no ready TCP endpoint` }
   })
 }
@@ -72,7 +72,7 @@ function explainEndpointFailure(
     effect: isPartial
       ? `is unreliable at ${formatList(listServiceAddresses(input))}`
       : describeUnreachableAddresses(listServiceAddresses(input)),
-    measured: `${all.length - bad.length} of ${all.length} accept connections from ${from} on port ${port}`,
+    measured: `${all.length - bad.length} of ${all.length} endpoints accept connections from ${from} on port ${port}`,
     fix: [],
   }
   const nodes = deduplicate(bad.flatMap(({ node }) => node ?? []))
@@ -82,7 +82,7 @@ function explainEndpointFailure(
     run: "troupe status; kubectl get nodes",
   }
   const podNetwork = {
-    text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). Capture on both nodes",
+    text: "The CNI or a firewall drops traffic between the nodes. Tunnels need UDP 4789 or 8472 (VXLAN), protocol 4 (IP-in-IP) or UDP 51820 (WireGuard). Capture packets on both nodes",
     run: `tcpdump -ni any host ${bad[0]?.address ?? ""}`,
   }
   const lost = nodes.filter((node) => input.lostMembers.get(from)?.includes(node))
@@ -91,7 +91,7 @@ function explainEndpointFailure(
       ...common,
       cause: "endpoint-node-unreachable",
       certainty: "probable",
-      reason: `${from} reaches neither the endpoints nor the speaker on ${formatList(lost)}`,
+      reason: `${from} can reach neither the endpoints nor the speaker on ${formatList(lost)}`,
       evidence: ["Kubernetes still lists these endpoints as ready."],
       candidates: [nodeDown, { text: "A firewall blocks all traffic between the nodes" }],
     }
@@ -114,7 +114,7 @@ function explainEndpointFailure(
       reason: `${isPartial ? `${formatList(names)} ${selectSingularOrPlural(names, "refuses", "refuse")}` : "the endpoints refuse"} connections on port ${port}`,
       candidates: [
         {
-          text: "The application listens on another port than targetPort, or only on localhost",
+          text: "The application listens on a port other than targetPort, or only on localhost",
           run: `kubectl -n ${namespace} logs ${pod}`,
         },
         policy,

@@ -76,9 +76,11 @@ export function checkServicePortsReachable(
   function checkNode(kind: Path["kind"], node: string, address: string, probers: readonly string[]) {
     const subject = { address, node }
     const probeName = kind === "layer2" ? "ingress" : "nextHop"
-    const untestable = "traffic to each node (no second node on its segment)"
+    const untestable = "traffic to a node that is alone on its segment"
     if (probers.length === 0)
-      return [buildUntestableCheck(subject, untestable, `no other node is on the same segment as ${node} to probe it`)]
+      return [
+        buildUntestableCheck(subject, untestable, `${node} cannot be probed because no other node is on its segment`),
+      ]
     return probers.flatMap((from) => {
       const probes = getProbeObservation(input, from, probeName)?.filter((probe) => probe.address === address)
       if (probes === undefined) return buildMissingProbeResultCheck(input, from, probeName, subject)
@@ -117,7 +119,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   const reportUntestable = (reason: string) =>
     buildUntestableCheck(subject, `${name} (${reason})`, `${name} cannot be probed because ${reason}`)
   const sent = all.filter(({ source }) => source !== undefined)
-  if (sent.length === 0) return reportUntestable("the nodes have no address on the segment")
+  if (sent.length === 0) return reportUntestable("the probing nodes have no IP address on that network segment")
   const allowed = sent.filter(({ source = "", outcome }) => outcome === "accepted" || isAllowed(input, source))
   if (allowed.length === 0) return reportUntestable("loadBalancerSourceRanges excludes the nodes")
   const probes = allowed.filter(({ outcome }) => path.kind !== "router" || outcome !== "looped-back")
@@ -129,7 +131,7 @@ function checkPort(input: DiagnosisInput, path: Path, { protocol, port }: Servic
   return buildUntestableCheck(
     subject,
     `connections ${place}`,
-    `${path.name} routed every probe back to the node that sent it, and a node cannot test itself`,
+    `${path.name} routed every probe back to the node that sent it, and a node cannot answer its own probe`,
   )
 }
 
@@ -155,7 +157,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
       reason: `${name} has no ${isIpv6 ? "IPv6" : "IPv4"} endpoints`,
       fix: [
         {
-          text: "Compare the name, protocol and targetPort of the Service port with the ports and addresses of the Pods",
+          text: "Compare the name, protocol and targetPort of the Service port with the ports and IP addresses of the Pods",
           run: slices,
         },
       ],
@@ -195,7 +197,7 @@ function explainPortFailure(input: DiagnosisInput, path: Path, probe: Probe): Di
     }
   if (isRejected) return { ...uncertain, cause: "node-refuses-traffic", candidates: [firewall, proxy] }
   const network = {
-    text: "The switch or hypervisor filters packets from or to the address, or a NetworkPolicy blocks the source",
+    text: "The switch or hypervisor filters the address's packets, or a NetworkPolicy blocks the sender",
   }
   return { ...uncertain, cause: "node-drops-traffic", candidates: [firewall, proxy, network] }
 }

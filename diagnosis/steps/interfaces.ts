@@ -65,7 +65,7 @@ function explainUnusableInterface(
   if (restriction === "has-master")
     return {
       cause: "interface-is-port",
-      reason: `${name} on ${node} is a port of ${master}, and speakers do not answer on member ports`,
+      reason: `${name} on ${node} is a port of ${master}, and speakers do not answer on bridge, bond or VRF ports`,
       fix: [
         {
           text: `Replace ${name} with ${master} in spec.interfaces of the L2Advertisement`,

@@ -66,8 +66,8 @@ function checkLayer2(
           )
         : buildUntestableCheck(
             subject,
-            `${protocol} (no second node on the segment)`,
-            `no other node on the segment can test ${protocol}`,
+            `${protocol} replies of a node that is alone on its segment`,
+            `${protocol} cannot be tested because no other node is on the segment of ${node}`,
           )
     return [check, ...subnetChecks]
   }
@@ -89,7 +89,7 @@ function checkLayer2(
     if (isNeeded) return buildFailedCheck(subject, explainUnansweredRequests(input, node, address, lost))
     return buildInconclusiveCheck(
       subject,
-      `${node} does not answer ${protocol} on ${name}, which may be the segment of the clients (set spec.interfaces in the L2Advertisement)`,
+      `${node} does not answer ${protocol} on ${name}, which may be the clients' segment. Set spec.interfaces in the L2Advertisement`,
     )
   })
   return [...checks, ...subnetChecks]
@@ -148,8 +148,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
           { text: `Add an L2Advertisement for pool ${pool}, or use a range outside ${subnet}` },
           { text: "If all clients are behind the router, pass a client's address with --from" },
         ],
-        // If the pool does have an L2Advertisement, replace the explanation above with the reason why no node announces by layer
-        // 2.
+        // If the pool does have an L2Advertisement, explain instead why no node announces by layer 2.
         ...(input.pool?.l2Advertisements.length
           ? explainNoLayer2Announcement(input, [...input.announced.verdicts.values()])
           : {}),
@@ -158,9 +157,7 @@ function checkBgpOnly(input: DiagnosisInput, resolution: NeighborResolutionAttem
   ]
 }
 
-/**
- * Fails if the Service's `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run.
- */
+/** Fails if the `Reachable` condition says that a standby node gets no ARP or NDP replies. Used if no probes were run. */
 export function checkReachableCondition(input: DiagnosisInput): readonly ServiceDiagnosticCheck[] {
   const condition = input.service.conditions?.[reachableCondition.type]
   const node = input.announced.layer2?.node

@@ -44,7 +44,9 @@ export function checkReturnPath(
     ]
   })
   const message =
-    client === undefined ? "no client is known (name one with --from)" : "the path beyond the nodes cannot be probed"
+    client === undefined
+      ? "no client address is known. Pass one with --from"
+      : "the network path outside the cluster cannot be probed"
   return [...checks, buildUntestableCheck({}, outsidePath, message)]
 }
 
@@ -90,7 +92,11 @@ function checkClient(
   { address, origin }: DiagnosedClient,
 ): ServiceDiagnosticCheck {
   if (links.some(({ omittedSources }) => omittedSources > 0))
-    return buildUntestableCheck({ node }, "the return path (too many routes)", `${node} has too many routes to check`)
+    return buildUntestableCheck(
+      { node },
+      "the return path of a node with too many routes",
+      `${node} has too many routes to check`,
+    )
   const routes = links.flatMap((link) => {
     const route = findRoute(link, address)
     return route?.returnInterface === undefined ? [] : [{ link, route }]
@@ -118,8 +124,8 @@ function checkClient(
 }
 
 /**
- * Checks that replies can reach clients behind a router. Used if the user did not pass a client address. Reports that `rp_filter`
- * rejects a source prefix only if the kernel has actually dropped packets.
+ * Checks the return path to clients behind a router when `--from` is not given. Strict `rp_filter` is reported as a problem only
+ * if the kernel has actually dropped packets.
  */
 function checkRoutedClients(
   input: DiagnosisInput,
@@ -156,7 +162,7 @@ function explainReversePathFilter(
   const prefix = route.prefix.endsWith("/0") ? "CLIENT-NETWORK" : route.prefix
   return {
     cause: "reverse-path-filter",
-    reason: `the reverse path filter on ${name} of ${node} drops client traffic`,
+    reason: `the reverse path filter on interface ${name} of ${node} drops client traffic`,
     measured: `packets from ${source} arrive on ${name} of ${node} (rp_filter=1), but the return route uses ${route.returnInterface}`,
     fix: [
       {

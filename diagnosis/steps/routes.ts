@@ -35,8 +35,7 @@ export function groupProbeResultsByRouter(
   const all = listRouterProbers(plan).flatMap((from) =>
     (getProbeObservation(input, from, "routers") ?? []).map((probe) => ({ ...probe, from })),
   )
-  // Selects the BGP peers whose sessions carry the address's IP family. If there are none, selects all peers, so that the probes
-  // reveal the missing route.
+  // Selects the BGP peers whose sessions carry the address's IP family. If none does, probing all reveals the missing route.
   function selectPeers(address: string): readonly string[] {
     const family = address.includes(":") ? "ipv6" : "ipv4"
     const eligible = peers.filter((peer) =>
@@ -72,8 +71,12 @@ export function checkRoutesOnRouters(
       ({ unreachable }) => unreachable !== undefined && !filtered.includes(unreachable.reason),
     )
     if (rejected !== undefined) return buildFailedCheck({ address }, explainMissingRoute(rejected))
-    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports a failure if a probe should have been answered.
-    return buildUntestableCheck({ address }, `the route on ${peer}`, `no probe confirmed the route on ${peer}`)
+    // Silence does not prove that the route is missing. `checkServicePortsReachable` reports unanswered probes.
+    return buildUntestableCheck(
+      { address },
+      `the route on ${peer}`,
+      `no probe confirmed that ${peer} has a route to ${address}`,
+    )
   })
   return [...missing, ...checks]
 }
@@ -91,7 +94,7 @@ function explainMissingRoute({ address, peer, router, unreachable }: RouterPortP
         text: "The router rejects the route because of an import policy, a prefix limit or the next hop. Check its received routes",
       },
       {
-        text: "The route is not sent, for example because the session lacks the address family",
+        text: "The speaker does not advertise the route, for example because the session lacks the address family",
         run: `troupe status bgp ${peer} --routes`,
       },
     ],

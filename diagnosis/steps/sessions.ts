@@ -77,7 +77,7 @@ function describePasswordChange(
 
 const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFinding, "candidates" | "fix">> => ({
   "bgp-wrong-as": { fix: [{ text: "Set myASN to the router's remote AS, and peerASN to its local AS", run }] },
-  "bgp-shut-down-by-router": { fix: [{ text: "Enable the neighbor on the router" }] },
+  "bgp-shut-down-by-router": { fix: [{ text: "Enable the node's BGP neighbor entry on the router" }] },
   "bgp-refused-by-router": {
     candidates: [
       {
@@ -85,16 +85,18 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
         run: "kubectl get nodes -o wide",
       },
       {
-        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. Check on the node",
+        text: "Another BGP daemon on the node, such as Calico, already has a session with the router. On the node, run",
         run: "ss -tnp dport = :179",
       },
       { text: "The router delays new sessions after an error. Check its log" },
     ],
   },
-  "bgp-not-agreed": { fix: [{ text: "Compare the router ID, hold time and address families with the router", run }] },
+  "bgp-not-agreed": {
+    fix: [{ text: "Compare the router ID, hold time and address families with the router's configuration", run }],
+  },
   "bgp-hold-timer": {
     candidates: [
-      { text: "Packets are lost, or the MTUs differ" },
+      { text: "Packets between the node and the router are lost, or their MTUs differ" },
       { text: "The router is overloaded. If so, increase holdTime", run },
     ],
   },
@@ -105,7 +107,7 @@ const buildAdvice = (run: string): Record<BgpSessionErrorCause, Pick<SessionFind
     ],
   },
   "bgp-session-down": {
-    fix: [{ text: "Check the router's log, and compare the BGPPeer with its configuration", run }],
+    fix: [{ text: "Check the router's log, and compare the BGPPeer with the router's configuration", run }],
   },
 })
 
@@ -129,7 +131,7 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     run: `tcpdump -ni any tcp port ${port}`,
   }
   const password = {
-    text: "The passwords differ, perhaps by a trailing line break, or only one side has one. On a Linux router, check the counters of rejected segments",
+    text: "The BGP passwords differ, perhaps by a trailing line break, or only one side has a password. On a Linux router, check for rejected TCP segments",
     run: "nstat -az | grep -E 'MD5|TCPAO'",
   }
   const wrongAddress = { text: "peerAddress is wrong", run: edit }
@@ -137,7 +139,9 @@ function explainAttempts(session: NodeBgpSession, edit: string): SessionFinding 
     return {
       cause: "bgp-no-route-to-router",
       reason: `because ${node} has no route to the router${vrf === undefined ? "" : ` in VRF ${vrf}`}`,
-      fix: [{ text: "Correct peerAddress or vrf, or add a route on the nodes", run: edit }],
+      fix: [
+        { text: "Correct peerAddress or vrf in the BGPPeer, or add a route to the router on the nodes", run: edit },
+      ],
       commands: [{ text: `On ${node}`, run: `ip route get ${address}${vrf === undefined ? "" : ` vrf ${vrf}`}` }],
     }
   if (icmp !== undefined) {

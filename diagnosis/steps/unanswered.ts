@@ -38,7 +38,7 @@ export function explainUnansweredRequests(
       measured: `${measured} to ${kind} requests`,
       candidates: [
         {
-          text: "The network card drops the requests. If they arrive only in promiscuous mode, set --layer2-promiscuous on the speakers",
+          text: "The network card drops the requests. If the requests arrive only in promiscuous mode, set --layer2-promiscuous on the speakers",
         },
         { text: "The switch or access point drops the requests" },
       ],
@@ -91,7 +91,7 @@ function explainWrongSegment(
   if (attached.length > 0 && names !== "all" && !attached.some((name) => names.includes(name)))
     return {
       cause: "interface-in-other-subnet",
-      reason: `${leader} announces on ${formatList(names)}, but the subnet of the address is on ${formatList(attached)}`,
+      reason: `${leader} announces on ${formatList(names)}, but is attached to the address's subnet by ${formatList(attached)}`,
       fix: [{ text: `Add ${formatList(attached)} to spec.interfaces`, run }],
     }
   if (attached.length > 0 || !attempts.some(({ isInSubnet }) => isInSubnet)) return undefined
@@ -99,7 +99,7 @@ function explainWrongSegment(
     cause: "node-in-other-subnet",
     certainty: "probable",
     reason: `the elected node ${leader} has no interface in the subnet of the address`,
-    fix: [{ text: "Use nodeSelectors to select only nodes in the subnet of the address", run }],
+    fix: [{ text: "Set the L2Advertisement's nodeSelectors to select only nodes in the subnet of the address", run }],
   }
 }
 
@@ -112,7 +112,11 @@ export function explainUnreachableCondition(
 ): DiagnosisFinding {
   const all = describeLosses(input, leader, address)
   const loss = Object.entries(all).find(([name]) => name === reason)?.[1] ?? all.NoReply
-  return { ...loss, certainty: "probable", measured: `a standby node reports that it gets no reply from ${leader}` }
+  return {
+    ...loss,
+    certainty: "probable",
+    measured: `a standby node reports that it gets no ${getNeighborProtocol(address)} reply from ${leader}`,
+  }
 }
 
 const suggestCapture = (node: string, address: string): DiagnosisAdvice => ({
@@ -125,7 +129,7 @@ function describeLosses({ installNamespace }: DiagnosisInput, leader: string, ad
   const protocol = getNeighborProtocol(address)
   const firewall = { text: `A firewall on ${leader} filters ${protocol}`, run: "nft list ruleset; ebtables -L" }
   const antiSpoofing = {
-    text: "Anti-spoofing in a switch, hypervisor or cloud drops the packets. See ARP inspection, forged transmits (vSphere), allowed address pairs (OpenStack) or the IP filter (Proxmox)",
+    text: "Anti-spoofing in a switch, hypervisor or cloud drops the packets. Check the settings for ARP inspection, forged transmits (vSphere), allowed address pairs (OpenStack) or the IP filter (Proxmox)",
   }
   const speaker = {
     text: `The speaker on ${leader} does not announce the address`,

@@ -26,7 +26,7 @@ import { findLeaderAddress, selectProbeInterfaces } from "../segments.ts"
 
 /** The wait for replies to a broadcast request. Linux delays a proxy ARP reply by up to 800 ms (`proxy_delay`). */
 const proxyDelayMs = 850
-/** The maximum delay of a reply from the announcing node. A later reply is assumed to answer a request other than the probe. */
+/** A reply from the announcing node that takes longer than this is assumed to answer another request, not the probe. */
 const promptMs = 20
 const replyTimeoutMs = 400
 
@@ -47,7 +47,8 @@ export function probeAddressResolution(
 async function probeAll(context: ProbeContext): Promise<ProbeResult<readonly NeighborResolutionObservation[]>> {
   const { addresses, leader } = context.subject
   // The announcing node must not probe its own address. It would treat any reply as an address conflict (RFC 5227 §2.4).
-  if (leader?.isThisNode === true) return toProbeFailure("not-known", "the announcing node cannot probe itself")
+  if (leader?.isThisNode === true)
+    return toProbeFailure("not-known", "this node announces the address, so it cannot probe it")
   const probes = addresses
     .flatMap((text) => parseIp(text) ?? [])
     .flatMap((address) =>

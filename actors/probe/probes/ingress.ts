@@ -80,8 +80,8 @@ async function probeThrough(
 /**
  * Probes the Service's ports. If a port does not answer, sends a gratuitous ARP for the source address and probes again.
  *
- * The retry is needed because the probed node may fail to resolve this node's MAC. Its ARP request can have the Service address
- * as the sender, and this node's kernel drops such a request if it has that address too.
+ * The probed node may be unable to resolve this node's MAC. It can use the Service address as the sender of its ARP request, and
+ * this node's kernel drops the request if the same address is configured here.
  */
 export const probePortsWithRetry: typeof probePorts = async (link, target, context) => {
   const { source } = target

@@ -17,9 +17,7 @@ import {
 import { findSourceAddress } from "../resolver.ts"
 
 const maxInterfaces = 32
-/**
- * The maximum number of addresses reported per interface. kube-proxy in IPVS mode puts all Service addresses on one interface.
- */
+/** The maximum number of addresses reported per interface. In IPVS mode, one interface has all Service addresses. */
 const maxAddresses = 32
 const maxNeighbors = 1_000
 

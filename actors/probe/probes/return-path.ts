@@ -25,10 +25,7 @@ const maxSources = 100
 const watchedMs = 500
 const dropCounter = "IPReversePathFilter"
 
-/**
- * Queries the kernel, for each ingress interface and each route, whether packets from that prefix pass the reverse path
- * filter.
- */
+/** Asks the kernel whether packets from each routed prefix pass the reverse path filter of each ingress interface. */
 export async function probeReturnPath({
   environment,
   host,

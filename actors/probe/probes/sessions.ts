@@ -66,9 +66,11 @@ async function probePeer(
   const { link, peer, gateway } = path.observation
   const source = selectSourceAddress(link, getIpFamily(peer), gateway ?? peer)
   if (source === undefined)
-    return failAll(toProbeFailure("not-known", `${link.name} has no source address for a probe of the peer`))
-  const tryPort = (from: SourceDestinationPair, at: number) =>
-    tryHandshake(link, { ...from, port: at, mac: mac.observation }, context.environment)
+    return failAll(
+      toProbeFailure("not-known", `interface ${link.name} has no source address from which to probe the BGP peer`),
+    )
+  const tryPort = (from: SourceDestinationPair, destinationPort: number) =>
+    tryHandshake(link, { ...from, port: destinationPort, mac: mac.observation }, context.environment)
   const [unsigned, toClosedPort, fromOtherAddress] = await Promise.all([
     tryPort({ source, destination: peer }, port),
     tryPort({ source, destination: peer }, closedPort),

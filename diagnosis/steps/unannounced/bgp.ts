@@ -19,7 +19,7 @@ export function explainNoBgpAnnouncement(
   const edit = `kubectl -n ${installNamespace} edit bgpadvertisement ${advertisements[0] ?? ""}`
   const find = (...rules: readonly BgpAnnouncementReason["rule"][]) => reasons.find(({ rule }) => rules.includes(rule))
   if (find("advertised") !== undefined)
-    return { ...explainMissingPeer(input), measured: "no node has a BGP peer for the route" }
+    return { ...explainMissingPeer(input), measured: "no node has a BGP peer to advertise the route to" }
   const conflict = find("conflicting-local-pref", "conflicting-attribute")
   if (conflict !== undefined)
     return {
@@ -41,7 +41,7 @@ export function explainNoBgpAnnouncement(
       cause: "advertisement-for-other-services",
       reason: `BGPAdvertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeBgpAnnouncementReason(others),
-      fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
+      fix: [{ text: "Make the BGPAdvertisement's serviceSelectors match the Service's labels", run: edit }],
     }
   return ineligible.size > 0 ? explainIneligibleNodes(input, ineligible, "bgpadvertisements") : undefined
 }

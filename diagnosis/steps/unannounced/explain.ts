@@ -64,7 +64,7 @@ const explainInvalidConfiguration = ({
 }: DiagnosisInput): Omit<DiagnosisFinding, "effect"> => ({
   cause: "configuration-not-in-force",
   reason: "the configuration is invalid, and the last valid one does not announce the address",
-  measured: "the speakers use the last valid configuration",
+  measured: "the speakers still use the last valid configuration",
   evidence: configurationErrors.slice(0, 5),
   fix: [{ text: "Show the errors", run: `troupe config check --troupe-namespace ${installNamespace}` }],
 })
@@ -85,7 +85,7 @@ function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<D
   if (endpoints.length === 0)
     return {
       cause: "no-endpoint",
-      reason: selector.length === 0 ? "it has no selector and no endpoints" : "it has no endpoints",
+      reason: selector.length === 0 ? "the Service has no selector and no endpoints" : "the Service has no endpoints",
       measured: "a Service without endpoints is not announced",
       fix: [
         { text: "Check that spec.selector matches running Pods, and that they have the named target ports", run: pods },
@@ -93,7 +93,7 @@ function explainMissingEndpoints({ endpoints, service }: DiagnosisInput): Omit<D
     }
   return {
     cause: "no-endpoint-ready",
-    reason: "none of its Pods is ready",
+    reason: "none of the Service's Pods is ready",
     measured: `0 of ${pluralize(endpoints.length, "endpoint")} ready`,
     fix: [{ text: "Check the Pods and their readiness probes", run: pods }],
   }

@@ -19,7 +19,10 @@ export function explainMissingInterface(input: DiagnosisInput): Omit<DiagnosisFi
   )[0]
   if (found === undefined) return undefined
   const { node, missing } = found
-  return { ...describeMissingInterface(input, node, missing), measured: `${node} is elected but cannot answer` }
+  return {
+    ...describeMissingInterface(input, node, missing),
+    measured: `${node} is elected but cannot answer ARP or NDP requests`,
+  }
 }
 
 /** Explains why no node announces the Service by layer 2. Returns undefined if the decisions give no reason. */
@@ -36,7 +39,7 @@ export function explainNoLayer2Announcement(
   if (shared !== undefined)
     return {
       cause: "shared-address-and-service-selectors",
-      reason: "it shares its address, and its L2Advertisement has serviceSelectors",
+      reason: "the Service allows address sharing, which conflicts with the serviceSelectors of its L2Advertisement",
       measured: describeLayer2AnnouncementReason(shared),
       evidence: [
         "One node must announce all Services that share an address. With serviceSelectors, each Service could elect a different node.",
@@ -50,11 +53,11 @@ export function explainNoLayer2Announcement(
   if (lacking !== undefined)
     return {
       cause: "no-local-endpoint",
-      reason: `${lacking.leader} announces the shared address and has no endpoint of this Service`,
+      reason: `${lacking.leader} announces the shared address but has no endpoint of this Service`,
       measured: describeLayer2AnnouncementReason(lacking),
       fix: [
         {
-          text: `Run the Pods on the same nodes as those of ${formatList(lacking.services)}, or use separate addresses`,
+          text: `Run this Service's Pods on the same nodes as the Pods of ${formatList(lacking.services)}, or use separate addresses`,
         },
       ],
     }
@@ -64,7 +67,7 @@ export function explainNoLayer2Announcement(
       cause: "advertisement-for-other-services",
       reason: `L2Advertisement ${formatList(advertisements)} does not select the Service`,
       measured: describeLayer2AnnouncementReason(others),
-      fix: [{ text: "Make serviceSelectors match the labels of the Service", run: edit }],
+      fix: [{ text: "Make the L2Advertisement's serviceSelectors match the Service's labels", run: edit }],
     }
   const dropped = new Map(
     reasons.flatMap((reason) => (reason.rule === "candidate-excluded" ? [[reason.node, reason.reason] as const] : [])),

@@ -90,7 +90,7 @@ function describeCause(
       return {
         reason: "externalTrafficPolicy is Local, and no node that the advertisement selects has a ready Pod",
         fix: [
-          { text: "Schedule a Pod on a selected node, or extend nodeSelectors" },
+          { text: "Schedule a Pod on a node that the advertisement selects, or widen its nodeSelectors" },
           {
             text: "Or allow all nodes",
             run: `kubectl -n ${service.namespace} patch service ${service.name} -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'`,
@@ -127,14 +127,14 @@ function describeCause(
         reason: "no node has an interface in the subnet of the address",
         fix: [
           {
-            text: "Use an address from the nodes' subnet, or remove the policy subnet-aware",
+            text: "Use an address from the nodes' subnet, or remove the election policy subnet-aware",
             run: `kubectl -n ${installNamespace} edit l2advertisements`,
           },
         ],
       }
     case "advertisement-for-no-node":
       return {
-        reason: "its advertisement selects no node that has a speaker",
+        reason: "the Service's advertisement selects no node that has a speaker",
         fix: [{ text: "Correct nodeSelectors", run: `kubectl -n ${installNamespace} edit ${advertisements}` }],
       }
     case "no-speaker":

@@ -136,7 +136,7 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
     },
     "other-pods": {
       cause: "shared-address-other-pods",
-      line: "has no address: it cannot share an address with default/first-pods, whose traffic policy or selector differs",
+      line: "has no address: the Service cannot share an address with default/first-pods, whose traffic policy or selector differs",
       objects: [
         pool("pods", "192.0.2.134/32"),
         layer2("pods"),
@@ -152,22 +152,22 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
     },
     nonsense: {
       cause: "request-invalid",
-      line: "has no address: its address request is invalid",
+      line: "has no address: the Service's address request is invalid",
       objects: [service("nonsense", { annotations: { loadBalancerIPs: "192.0.2.300" } })],
     },
     "other-family": {
       cause: "request-invalid",
-      line: "has no address: the requested addresses do not match its IP families",
+      line: "has no address: the requested addresses do not match the Service's IP families",
       objects: [service("other-family", { annotations: { loadBalancerIPs: "2001:db8:1::200" } })],
     },
     "no-endpoints": {
       cause: "no-endpoint",
-      line: "does not answer at ADDRESS: it has no selector and no endpoints",
+      line: "does not answer at ADDRESS: the Service has no selector and no endpoints",
       objects: [service("no-endpoints", own)],
     },
     "none-ready": {
       cause: "no-endpoint-ready",
-      line: "does not answer at ADDRESS: none of its Pods is ready",
+      line: "does not answer at ADDRESS: none of the Service's Pods is ready",
       objects: [service("none-ready", own), slice("none-ready", [{ address: at("", 0), ready: false }])],
     },
     "not-advertised": {
@@ -198,7 +198,7 @@ export function brokenServices({ nodes, client, router }: LabLayout): Readonly<R
     },
     "shared-and-selected": {
       cause: "shared-address-and-service-selectors",
-      line: "does not answer at ADDRESS: it shares its address, and its L2Advertisement has serviceSelectors",
+      line: "does not answer at ADDRESS: the Service allows address sharing, which conflicts with the serviceSelectors of its L2Advertisement",
       objects: [
         pool("shared", "192.0.2.138/32"),
         layer2("shared", { serviceSelectors: [{ matchLabels: { tier: "web" } }] }),

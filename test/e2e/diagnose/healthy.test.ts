@@ -94,7 +94,7 @@ async function isQuiet(
   t.deepEqual(alarms(), [])
   t.is(found.length, services)
   // Services that were created a moment ago may need a second attempt.
-  const others = found.flatMap((one) => one.warnings).filter((text) => !text.startsWith("an earlier attempt"))
+  const others = found.flatMap((one) => one.warnings).filter((text) => !text.startsWith("an earlier run of the checks"))
   t.deepEqual([...new Set(others)], warnings)
 }
 

@@ -91,13 +91,13 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
     "a switch that drops ARP replies": {
       service: "web",
       cause: "arp-replies-lost",
-      line: /^does not answer at [\d.]+: the ARP replies of node-\d are lost on the way$/,
+      line: /^does not answer at [\d.]+: the ARP replies from node-\d are lost in transit$/,
       ...rule(bridge, "bridge", "forward", `ether type arp arp operation reply arp saddr ip ${web} drop`),
     },
     "a switch that drops ARP requests": {
       service: "web",
       cause: "arp-requests-lost",
-      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost on the way$/,
+      line: /^does not answer at [\d.]+: the ARP requests to node-\d are lost in transit$/,
       ...rule(bridge, "bridge", "forward", `arp operation request arp daddr ip ${web} drop`),
     },
     "a switch that loses broadcasts": {
@@ -122,7 +122,7 @@ export function injectedFaults({ lab, web, leader, other }: Where): Readonly<Rec
       service: "web",
       cause: "node-kernel-answers",
       line: new RegExp(
-        `^is unreliable at [\\d.]+: the kernel of ${other.name} also answers for the address, which is assigned to lo$`,
+        `^is unreliable at [\\d.]+: the kernel of ${other.name} also answers for the address, which is assigned to its interface lo$`,
       ),
       inject: () =>
         sh(
@@ -183,7 +183,7 @@ echo 1 | tee /proc/sys/net/ipv4/ip_forward /proc/sys/net/ipv4/conf/eth0/proxy_ar
     "a way back by another interface, with rp_filter": {
       service: "shop",
       cause: "reverse-path-filter",
-      line: /^does not answer [\d.]+ at [\d.]+: the reverse path filter on eth0 of node-1 drops client traffic$/,
+      line: /^does not answer [\d.]+ at [\d.]+: the reverse path filter on interface eth0 of node-1 drops client traffic$/,
       from: lab.layout.subnets.wan.client,
       inject: async () => {
         for (const node of nodes)
@@ -204,7 +204,7 @@ ip route replace ${lab.layout.subnets.wan.cidr} via 10.99.0.2 dev back; echo 1 >
     "a router that shuts the sessions down": {
       service: "shop",
       cause: "bgp-shut-down-by-router",
-      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut it down$/,
+      line: /^does not answer at [\d.]+: the BGP session to router \([\d.]+\) is down, because the router has shut down the session$/,
       inject: async () => {
         for (const name of protocols) await birdc("disable", name)
       },

@@ -154,7 +154,7 @@ test("BGP shows local endpoints, peers, and a node without a speaker", (t) => {
 test("reasons that apply to both protocols are shown", (t) => {
   const none = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { type: "ClusterIP" } }))
   t.deepEqual(none.allocation.reasons, ["type is ClusterIP, not LoadBalancer"])
-  t.deepEqual(none.announcements.nodes[0]?.layer2.reasons, ["its type is ClusterIP, not LoadBalancer"])
+  t.deepEqual(none.announcements.nodes[0]?.layer2.reasons, ["the Service's type is ClusterIP, not LoadBalancer"])
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
   t.deepEqual(other.allocation.reasons, ["its load-balancer class is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)

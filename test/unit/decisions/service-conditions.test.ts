@@ -43,7 +43,7 @@ for (const [name, present, claims, expected] of rows) {
 }
 
 test("a condition with positive polarity is False during a problem", (t) => {
-  const message = "default/web does not answer at 192.0.2.10: the ARP replies of bravo are probably lost on the way"
+  const message = "default/web does not answer at 192.0.2.10: the ARP replies from bravo are probably lost in transit"
   const wrong = decideServiceCondition(reachableCondition, undefined, [{ reason: "NoReply", message, isFresh: true }])
   t.deepEqual(wrong, { status: "False", reason: "NoReply", message })
   t.like(decideServiceCondition(reachableCondition, wrong, []), { status: "True" })

@@ -207,17 +207,17 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
   "ARP replies are lost": [
     "arp-replies-lost",
     segment({ found: deaf }),
-    `does not answer at ${address}: the ARP replies of ${leader} are lost on the way`,
+    `does not answer at ${address}: the ARP replies from ${leader} are lost in transit`,
   ],
   "ARP requests are lost": [
     "arp-requests-lost",
     segment({ found: deaf, received: { requests: 0, replies: 0 } }),
-    `does not answer at ${address}: the ARP requests to ${leader} are lost on the way`,
+    `does not answer at ${address}: the ARP requests to ${leader} are lost in transit`,
   ],
   "the leader does not reply": [
     "leader-does-not-reply",
     segment({ found: deaf, received: { requests: 3, replies: 0 } }),
-    `does not answer at ${address}: ${leader} gets the ARP requests and does not answer them`,
+    `does not answer at ${address}: ${leader} receives the ARP requests but does not answer them`,
   ],
   "broadcasts are lost": [
     "arp-broadcasts-lost",
@@ -248,7 +248,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, NetworkProbeRe
         eth0({ name: "kube-ipvs0", canAnnounce: false, serviceAddresses: [address] }),
       ),
     }),
-    `is unreliable at ${address}: the kernel of ${one} also answers for the address, which is assigned to kube-ipvs0`,
+    `is unreliable at ${address}: the kernel of ${one} also answers for the address, which is assigned to its interface kube-ipvs0`,
   ],
   "a node answers for others": [
     "node-proxies-arp",
@@ -368,7 +368,7 @@ test("a reverse path filter is certain for a named client, and probable if packe
   t.like(named, { cause: "reverse-path-filter", certainty: "certain" })
   t.is(
     named.line,
-    `default/web does not answer 203.0.113.2 at ${address}: the reverse path filter on eth0 of n1 drops client traffic`,
+    `default/web does not answer 203.0.113.2 at ${address}: the reverse path filter on interface eth0 of n1 drops client traffic`,
   )
   t.like(verdictOf(routed, filtered), { cause: "reverse-path-filter", certainty: "probable" })
   // A filtered route without traffic is no failure.
@@ -417,9 +417,9 @@ test("without --from, the return path is checked for the last client", (t) => {
     verdictOf(layer2, network, client).steps.find(({ step }) => step === "return-path")
   t.like(wayTo(segment({ clients: ["203.0.113.2", "203.0.113.1"] })), {
     result: "passed",
-    text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the path beyond the nodes cannot be probed`,
+    text: `${leader} reaches 203.0.113.2 (it sent an ARP request 12s ago) through eth0; the network path outside the cluster cannot be probed`,
   })
-  const none = /^no client is known \(name one with --from\)$/
+  const none = /^no client address is known\. Pass one with --from$/
   t.regex(wayTo(segment())?.text ?? "", none)
   t.regex(wayTo(segment({ clients: ["2001:db8::7"] }))?.text ?? "", none)
   // A router sends the ARP requests for the clients behind it.
@@ -525,9 +525,9 @@ for (const [name, [cause, authentication, [unsigned, other, closed]]] of Object.
 /** The expected finding for each reason of the Reachable condition. */
 const speakerReports: readonly (readonly [string, DiagnosisCause, string])[] = [
   ["NoReply", "arp-unanswered", `ARP requests get no reply from ${leader}`],
-  ["RepliesLost", "arp-replies-lost", `the ARP replies of ${leader} are lost on the way`],
-  ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost on the way`],
-  ["NotAnswering", "leader-does-not-reply", `${leader} gets the ARP requests and does not answer them`],
+  ["RepliesLost", "arp-replies-lost", `the ARP replies from ${leader} are lost in transit`],
+  ["RequestsLost", "arp-requests-lost", `the ARP requests to ${leader} are lost in transit`],
+  ["NotAnswering", "leader-does-not-reply", `${leader} receives the ARP requests but does not answer them`],
 ]
 for (const [reason, cause, detail] of speakerReports)
   test(`without probes, the Reachable condition counts: ${reason}`, (t) => {
@@ -566,7 +566,10 @@ test("a node that is cut off is not taken for a broken Pod network", (t) => {
 
 test("a failure is cleared by a probe that passes, and not by silence", (t) => {
   const again = combineDiagnosisAttempts(verdictOf(layer2, segment({ ingress: silent })), verdictOf(layer2, segment()))
-  t.like(again, { state: "works", warnings: [`an earlier attempt failed because TCP port 80 times out on ${leader}`] })
+  t.like(again, {
+    state: "works",
+    warnings: [`an earlier run of the checks failed because TCP port 80 times out on ${leader}`],
+  })
   const udp = [...layer2, service("web", { ip: address, spec: { ports: [{ protocol: "UDP", port: 80 }] } })]
   const closed = verdictOf(
     udp,
@@ -575,7 +578,7 @@ test("a failure is cleared by a probe that passes, and not by silence", (t) => {
     }),
   )
   const quiet = verdictOf(udp, segment({ ingress: { ...silent, protocol: "UDP" } }))
-  t.regex(quiet.line, /passed all possible checks: .* Cannot be tested from here: .*UDP port 80/)
+  t.regex(quiet.line, /passed all checks that could be run: .* Cannot be tested from here: .*UDP port 80/)
   t.is(combineDiagnosisAttempts(closed, quiet).cause, "udp-port-closed")
 })
 

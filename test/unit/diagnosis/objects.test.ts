@@ -157,17 +157,17 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         spec: { externalTrafficPolicy: "Local", selector: { app: "b" }, ports: [{ protocol: "TCP", port: 81 }] },
       }),
     ],
-    "has no address: it cannot share an address with default/other, whose traffic policy or selector differs",
+    "has no address: the Service cannot share an address with default/other, whose traffic policy or selector differs",
   ],
   "its request is invalid": [
     "request-invalid",
     [...healthy, annotatedService("loadBalancerIPs", "192.0.2.300")],
-    "has no address: its address request is invalid",
+    "has no address: the Service's address request is invalid",
   ],
   "it requests an address of another family": [
     "request-invalid",
     [...healthy, annotatedService("loadBalancerIPs", "2001:db8::1")],
-    "has no address: the requested addresses do not match its IP families",
+    "has no address: the requested addresses do not match the Service's IP families",
   ],
   "two families in a cluster with one": [
     "cluster-is-single-stack",
@@ -177,7 +177,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "no endpoints": [
     "no-endpoint",
     [...machines, segment, layer2, service("web", { ip: "192.0.2.200", spec: { selector: { app: "wbe" } } })],
-    "does not answer at 192.0.2.200: it has no endpoints",
+    "does not answer at 192.0.2.200: the Service has no endpoints",
   ],
   "no endpoint is ready": [
     "no-endpoint-ready",
@@ -186,7 +186,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
       { ...pods, endpoints: [{ addresses: ["10.1.0.1"], nodeName: "n1", conditions: { ready: false } }] },
       web,
     ],
-    "does not answer at 192.0.2.200: none of its Pods is ready",
+    "does not answer at 192.0.2.200: none of the Service's Pods is ready",
   ],
   "policy Local, and the only Pod is on a node that may not announce": [
     "no-local-endpoint",
@@ -217,7 +217,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "a BGPAdvertisement for no node": [
     "advertisement-for-no-node",
     [...routed, resource("BGPAdvertisement", "bgp", { nodeSelectors: [{ matchLabels: { rack: "a" } }] })],
-    "does not answer at 192.0.2.200: its advertisement selects no node that has a speaker",
+    "does not answer at 192.0.2.200: the Service's advertisement selects no node that has a speaker",
   ],
   "a BGPAdvertisement for a node that is drained": [
     "node-drained",
@@ -239,7 +239,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         annotations: { "metallb.io/allow-shared-ip": "k" },
       }),
     ],
-    "does not answer at 192.0.2.200: it shares its address, and its L2Advertisement has serviceSelectors",
+    "does not answer at 192.0.2.200: the Service allows address sharing, which conflicts with the serviceSelectors of its L2Advertisement",
   ],
   "advertisements that contradict each other": [
     "advertisements-conflict",
@@ -307,7 +307,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
   "a session that the router has shut down": [
     "bgp-shut-down-by-router",
     down('peer sent NOTIFICATION Cease/Administrative Shutdown ("maintenance")'),
-    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut it down",
+    "does not answer at 192.0.2.200: the BGP session to tor (192.0.2.1) is down, because the router has shut down the session",
   ],
   "a router that does not know the nodes": [
     "bgp-refused-by-router",
@@ -331,7 +331,7 @@ const failures: Readonly<Record<string, readonly [DiagnosisCause, readonly JsonO
         },
       }),
     ],
-    "has no address: it requires an IPv6 address, and pool segment has no IPv6 range",
+    "has no address: the Service requires an IPv6 address, and pool segment has no IPv6 range",
   ],
   "policy Local, and the speaker beside the only Pod is gone": [
     "no-speaker",

@@ -95,7 +95,10 @@ test("a free address of any pool goes before a retained one, and the oldest of a
   t.is(await create("a"), "10.0.3.2")
   t.deepEqual([await create("b"), await create("c")], ["10.0.2.1", "10.0.3.1"])
   t.is(await create("s1"), "10.0.1.1")
-  t.regex(JSON.stringify(history.recorded()), /10\.0\.2\.1 was retained for ns\/s2, but no other address is free/)
+  t.regex(
+    JSON.stringify(history.recorded()),
+    /10\.0\.2\.1 was retained for ns\/s2, but is reassigned because no other address is free/,
+  )
 })
 
 test("with retention 0, a released address of the pool with the best priority goes first", async (t) => {

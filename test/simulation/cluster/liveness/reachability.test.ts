@@ -48,7 +48,7 @@ function cluster(seed: number, options?: Options) {
 const condition = ({ api }: Pick<Cluster, "api">, service = key) =>
   api.services.get(service)?.conditions?.[reachableCondition.type]
 const events = ({ api }: Pick<Cluster, "api">) => api.events.filter(({ reason }) => reason === reachableCondition.event)
-const lost = `${key} does not answer at 192.0.2.10: the ARP replies of charlie are probably lost on the way`
+const lost = `${key} does not answer at 192.0.2.10: the ARP replies from charlie are probably lost in transit`
 
 test("lost replies set the condition, and recovery clears it", async (t) => {
   const it = cluster(1)

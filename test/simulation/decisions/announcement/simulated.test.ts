@@ -61,7 +61,9 @@ for (const [what, awayMs] of [
       await stays(speaker, "bravo", 20_000)
       for (const host of ["alpha", "bravo", "charlie"]) {
         t.true(
-          (await reasons(speaker, host)).includes(`election policy sticky: bravo has claimed ${web} in epoch 2`),
+          (await reasons(speaker, host)).includes(
+            `bravo has claimed ${web} under the election policy sticky (epoch 2)`,
+          ),
           `seed ${seed}: ${host}`,
         )
       }
@@ -100,7 +102,11 @@ test("sticky: a gossip partition moves nothing and leaves no claim behind", asyn
     speaker.mendGossip()
     await speaker.sim.runFor(70_000)
     await stays(speaker, "charlie", 3000)
-    t.true((await reasons(speaker, "alpha")).includes(`election policy sticky: charlie has claimed ${web} in epoch 1`))
+    t.true(
+      (await reasons(speaker, "alpha")).includes(
+        `charlie has claimed ${web} under the election policy sticky (epoch 1)`,
+      ),
+    )
   })
 })
 
@@ -118,7 +124,9 @@ test("sticky: both sides of a full partition answer, and one keeps the address a
     await stays(speaker, "charlie", 75_000)
     for (const host of speaker.hosts) {
       t.true(
-        (await reasons(speaker, host)).includes(`election policy sticky: charlie has claimed ${web} in epoch 1`),
+        (await reasons(speaker, host)).includes(
+          `charlie has claimed ${web} under the election policy sticky (epoch 1)`,
+        ),
         `seed ${seed}`,
       )
     }
@@ -136,7 +144,7 @@ test("sticky: after a simultaneous restart of all speakers, all follow the hash"
     await speaker.answeredBy("charlie", 20_000)
     await speaker.sim.runFor(claimedMs)
     await stays(speaker, "charlie", 5000)
-    t.true((await reasons(speaker, "alpha")).some((reason) => reason.startsWith("election policy sticky: charlie")))
+    t.true((await reasons(speaker, "alpha")).some((reason) => reason.startsWith("charlie has claimed")))
   })
 })
 
@@ -171,7 +179,7 @@ test("sticky: a node that was drained does not get its address back", async (t) 
     await speaker.answeredBy("charlie", 1000)
     await speaker.sim.runFor(1000)
     const taken = speaker.logged("serviceAnnounced").findLast(({ host }) => host === "charlie")
-    t.deepEqual(taken?.fields["reasons"], [`election policy sticky: charlie has claimed ${web} in epoch 2`])
+    t.deepEqual(taken?.fields["reasons"], [`charlie has claimed ${web} under the election policy sticky (epoch 2)`])
   })
 })
 
@@ -201,7 +209,7 @@ test("policies are off while the ring has a foreign speaker, and on again withou
       ["charlie", true],
     ].sort(([a]) => (a === speaker.logged("electionPolicies").at(-2)?.host ? -1 : 1)),
   )
-  t.true((await reasons(speaker, "bravo")).some((reason) => reason.startsWith("election policy sticky: charlie")))
+  t.true((await reasons(speaker, "bravo")).some((reason) => reason.startsWith("charlie has claimed")))
   t.deepEqual((await speaker.status("charlie"))?.policies, { state: "on", claims: 1 })
 })
 
@@ -232,7 +240,7 @@ test("spread: addresses are balanced, and a node that leaves and returns moves o
     t.deepEqual(await answeredBy(speaker), before, `seed ${seed}`)
     t.true(
       (await reasons(speaker, "alpha")).some((reason) =>
-        /^election policy spread: (alpha|bravo|charlie) is assigned 4 of the 12/.test(reason),
+        /^the election policy spread assigns 4 of its 12 addresses to (alpha|bravo|charlie)/.test(reason),
       ),
     )
   })
