@@ -8,7 +8,7 @@ export type InjectedFailure = "reset" | "lost-response" | "too-many-requests" | 
 export interface FailureInjectionSettings {
   /** The delay that is injected before each response. */
   delayMs: number
-  /** Share of requests that fail, 0 to 1. */
+  /** The fraction of requests that fail, from 0 to 1. */
   errorRate: number
   /** The failures to choose from at random. */
   errors: readonly InjectedFailure[]

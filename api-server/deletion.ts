@@ -11,10 +11,7 @@ export interface DeleteOptions {
 
 const permanent = new Set(["default", "kube-system", "kube-public", "kube-node-lease"])
 
-/**
- * Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, cascading deletion is
- * synchronous.
- */
+/** Implements finalizers, namespace deletion and garbage collection. Unlike in Kubernetes, deletion cascades synchronously. */
 export class CascadingObjectDeleter {
   readonly #store: RevisionedObjectStore
   readonly #nowMs: () => number

@@ -22,7 +22,7 @@ export const kubernetesVersionInfo: JsonObject = {
 
 type GroupVersionKind = readonly [group: string, version: string, kind: string]
 
-// The subresources whose body has a different kind than the parent resource, such as `scale`.
+// The subresources, such as `pods/eviction`, whose body has a different kind than their parent resource.
 const otherKinds: Readonly<Record<string, GroupVersionKind>> = {
   "pods/attach": ["", "", "PodAttachOptions"],
   "pods/binding": ["", "", "Binding"],

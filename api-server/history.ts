@@ -35,9 +35,7 @@ export class WatchEventHistory {
     this.#deliver()
   }
 
-  /**
-   * Delivers queued change events to the listeners in order. If a listener causes another change, that event is delivered later.
-   */
+  /** Delivers queued change events to the listeners in order. A change that a listener causes joins the end of the queue. */
   #deliver(): void {
     if (this.#isDelivering) return
     this.#isDelivering = true

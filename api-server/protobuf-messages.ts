@@ -1,9 +1,7 @@
 import { readFileSync } from "node:fs"
 
 interface ProtobufFieldSchema {
-  /**
-   * The JSON name of the protobuf field. It is empty if the field is a message whose fields appear directly in the parent object.
-   */
+  /** The JSON name of the protobuf field. Empty for an embedded message whose fields are inlined in the parent object. */
   readonly name: string
   /** The type of the protobuf field: a scalar type, `map:` followed by the value type, or the name of a message type. */
   readonly type: string
@@ -21,10 +19,7 @@ interface Messages {
 
 let cached: Messages | undefined
 
-/**
- * Returns the protobuf field numbers of the built-in kinds. `protobuf-messages.txt` was generated from Kubernetes' Go
- * types.
- */
+/** Returns the protobuf schemas of the built-in kinds from `protobuf-messages.txt`, generated from Kubernetes' Go types. */
 export function loadProtobufMessageSchemas(): Messages {
   cached ??= parse(readFileSync(new URL("./protobuf-messages.txt", import.meta.url), "utf8"))
   return cached

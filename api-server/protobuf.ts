@@ -26,9 +26,7 @@ export function decodeKubernetesProtobuf(bytes: Buffer): JsonObject {
   return { apiVersion, kind, ...decodeMessage(message, envelope.get(2), 0) }
 }
 
-/**
- * The raw value of a protobuf field: a bigint for a varint, bytes for any other wire type, or undefined if the field is absent.
- */
+/** The raw value of a protobuf field: a bigint for a varint, bytes for other wire types, or undefined if it is absent. */
 type WireValue = bigint | Uint8Array | undefined
 
 /** Yields the number and value of each field in an encoded protobuf message. Yields nothing if the input is not a byte array. */
@@ -113,9 +111,7 @@ function decodeMapEntry(type: string, bytes: bigint | Uint8Array, depth: number)
   return { key, value: type.endsWith("*") ? decodeStringList(value) : decodeValue(type, value, depth) }
 }
 
-/**
- * Decodes a protobuf message that contains only a list of strings. Protobuf needs such a wrapper when a map's values are lists.
- */
+/** Decodes a protobuf message that only wraps a list of strings. Protobuf needs the wrapper for lists in map values. */
 const decodeStringList = (bytes: bigint | Uint8Array): readonly string[] =>
   [...iterateFields(bytes)].flatMap(({ value }) => (value instanceof Uint8Array ? decodeText(value) : []))
 

@@ -26,7 +26,7 @@ export function resolveResourcePath(registry: ResourceKindRegistry, path: readon
     : [path[1] ?? "", path[2] ?? "", path.slice(3)]
   let namespace = ""
   let parts = rest
-  // `/namespaces/x/services` is in a namespace; `/namespaces/x` and `/namespaces/x/status` are the namespace itself.
+  // The paths `/namespaces/x` and `/namespaces/x/status` address the Namespace itself, unlike `/namespaces/x/services`.
   const isNamespaceItself =
     parts.length <= 2 || (parts.length === 3 && (parts[2] === "status" || parts[2] === "finalize"))
   if (parts[0] === "namespaces" && parts.length > 1 && !(isNamespaceItself && group === "")) {

@@ -16,7 +16,6 @@ import { toObjectStorageKey, ValidatingObjectStore, type ApiRequestTarget } from
 import { ApiError } from "./status.ts"
 import { RevisionedObjectStore } from "./store.ts"
 
-/** Options for `startEmbeddedApiServer`. */
 export interface EmbeddedApiServerOptions {
   /** TCP addresses and Unix sockets. TCP defaults to 127.0.0.1 and a free port. */
   readonly listen: readonly ListenAddress[]

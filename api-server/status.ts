@@ -2,9 +2,7 @@ import { omitUndefined } from "../common/omit-undefined.ts"
 import type { ServedResourceKind } from "./kinds/kind.ts"
 import { type StatusCause, type JsonObject, formatJsonValue } from "./object.ts"
 
-/**
- * An error that is returned to the client as a Status. Handlers throw it, and `http.ts` writes it. Any other exception is a bug.
- */
+/** An error that a handler throws to answer the client with a Status object. Any other exception is a bug. */
 export class ApiError extends Error {
   readonly code: number
   readonly body: JsonObject
@@ -82,10 +80,7 @@ export function forbiddenError(
   return new ApiError(403, "Forbidden", message, buildStatusDetails(kind, name, { causes }))
 }
 
-/**
- * Creates the 422 Invalid error for an object. `identifyBy` selects whether the message uses the kind or the plural resource
- * name.
- */
+/** Creates the 422 Invalid error for an object. `identifyBy` selects whether it names the kind or the plural resource. */
 export function invalidObjectError(
   kind: ServedResourceKind,
   name: string,

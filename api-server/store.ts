@@ -82,10 +82,7 @@ export class RevisionedObjectStore {
     return stored
   }
 
-  /**
-   * Deletes an object. Returns the object's last state with the resourceVersion of the deletion, or undefined if the object does
-   * not exist.
-   */
+  /** Deletes an object. Returns its last state with the resourceVersion of the deletion, or undefined if it does not exist. */
   remove(key: ObjectStorageKey, last?: KubeObject): KubeObject | undefined {
     const old = this.get(key)
     if (old === undefined) return undefined

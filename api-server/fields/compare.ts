@@ -61,11 +61,11 @@ function insertAll(
   schema: OpenApiSchema | undefined,
   value: unknown,
   path: readonly string[],
-  into: FieldPathSet,
+  result: FieldPathSet,
 ): void {
-  if (path.length > 0) into.insert(path)
+  if (path.length > 0) result.insert(path)
   for (const [step, part] of listChildFields(schema, value)) {
-    if (part.value !== undefined && part.value !== null) insertAll(part.schema, part.value, [...path, step], into)
+    if (part.value !== undefined && part.value !== null) insertAll(part.schema, part.value, [...path, step], result)
   }
 }
 
@@ -93,8 +93,8 @@ interface FieldValueWithSchema {
 }
 
 /**
- * Returns the fields or list items of a value that can each have their own field manager. The keys are `FieldPathSet` path elements,
- * such as `f:name`. Scalars and atomic values have no children.
+ * Returns the children of a value that a field manager can own separately, keyed by `FieldPathSet` path element, such as
+ * `f:name`. Scalars and atomic values have none.
  */
 function listChildFields(schema: OpenApiSchema | undefined, value: unknown): Map<string, FieldValueWithSchema> {
   const parts = new Map<string, FieldValueWithSchema>()

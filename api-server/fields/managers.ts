@@ -26,10 +26,7 @@ export interface ManagedFieldsWriteContext {
   /** The time of the write in RFC 3339 format, in whole seconds. */
   readonly time: string
   readonly schema: OpenApiSchema | undefined
-  /**
-   * The top-level fields that this request cannot change. For example, `status` is ignored unless the request is for the status
-   * subresource.
-   */
+  /** The top-level fields that this request cannot change, such as `status` in a write to the main resource. */
   readonly ignored: readonly string[]
 }
 
@@ -51,10 +48,7 @@ const unowned = [
   ].map((field) => ["f:metadata", `f:${field}`]),
 ]
 
-/**
- * Returns the `managedFields` after a create, replace or patch. The writer takes ownership of the fields that it
- * changed.
- */
+/** Returns the `managedFields` after a create, replace or patch. The writer becomes the owner of the fields it changed. */
 export function updateManagedFields(
   old: KubeObject,
   updated: KubeObject,
@@ -171,7 +165,6 @@ function formatFieldPath(path: readonly string[]): string {
     .join("")
 }
 
-/** Returns the object without `managedFields`. */
 function withoutManagedFields(object: KubeObject): KubeObject {
   return { ...object, metadata: omit(object.metadata, "managedFields") }
 }
@@ -185,10 +178,7 @@ function selectOwnable(fields: FieldPathSet, write: ManagedFieldsWriteContext): 
   return result
 }
 
-/**
- * Returns the key that identifies a field manager's entry in `managedFields`. For server-side apply, the key omits the API
- * version.
- */
+/** Returns the key of a field manager's entry in `managedFields`. For server-side apply, the key omits the API version. */
 function getManagerKey(name: string, operation: string, write: { apiVersion: string; subresource: string }): string {
   return JSON.stringify([operation, name, operation === "Apply" ? "" : write.apiVersion, write.subresource])
 }

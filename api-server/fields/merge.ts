@@ -32,8 +32,8 @@ export function mergeAppliedFields(schema: OpenApiSchema | undefined, live: unkn
 }
 
 /**
- * Implements field removal in server-side apply. It removes the fields in `removed`, which the field manager has left out of its
- * new configuration. A field is not removed if it contains a field that is listed in `kept`.
+ * Removes the fields in `removed`, which a field manager has left out of its new server-side apply configuration. A field stays
+ * if it contains a field that is in `kept`.
  */
 export function removeNoLongerAppliedFields(
   schema: OpenApiSchema | undefined,

@@ -8,10 +8,7 @@ export class ClusterIpAndNodePortAllocator {
   readonly #ports: readonly [number, number]
   readonly #addresses = new Map<string, number>()
   readonly #nodePorts = new Map<string, number>()
-  /**
-   * The offset at which the search for a free address or port starts. It advances, so that released values are not reused at
-   * once.
-   */
+  /** The offset at which the search for a free address or port starts. It advances to delay the reuse of released values. */
   #next = 0x2f1d
 
   /**

@@ -56,7 +56,7 @@ const status: Details = { subresources: "status", rules: rules.workloadApiBehavi
 const create: Details = { verbs: ["create"] }
 const extensions: Details = { categories: "api-extensions" }
 
-/** Returns all built-in resources in discovery order. Kinds without rules are stored unchanged. */
+/** Returns all built-in kinds, in the order in which API discovery lists them. */
 export function createBuiltinKinds(allocator: ClusterIpAndNodePortAllocator): ServedResourceKind[] {
   return [
     ...createCoreKinds(allocator),

@@ -18,7 +18,7 @@ import {
 import { validateCrd } from "./definition-validation.ts"
 import type { KindApiBehavior } from "./kind.ts"
 
-// Rules of the simpler built-in kinds. Services and Events have their own files.
+// This file has the defaults and validation of the simpler built-in kinds. Services and Events have their own files.
 
 /** Keeps the old status on writes to the main resource, and the old spec on writes to the status subresource. */
 export function keepStatusAndSpecWritesSeparate(

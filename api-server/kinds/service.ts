@@ -15,7 +15,7 @@ import type { ClusterIpAndNodePortAllocator } from "./allocator.ts"
 import type { KindApiBehavior } from "./kind.ts"
 import { validateService, isServiceExternallyAccessible, isHeadlessService } from "./service-validation.ts"
 
-// Defaults, type-dependent fields and allocation for Services, as in kube-apiserver.
+// This file implements the defaults of Services and their cluster IP and node port allocation, as in kube-apiserver.
 
 const hasClusterIp = (service: KubeObject): boolean => getType(service) !== "ExternalName"
 const mayHaveNodePorts = (service: KubeObject): boolean =>

@@ -12,7 +12,7 @@ import {
 } from "./columns.ts"
 import type { TableColumn } from "./kind.ts"
 
-// Table columns of the workload kinds in `kubectl get all`.
+// This file defines the table columns of the workload kinds in `kubectl get all`.
 
 const renderNumber =
   (...path: readonly (string | number)[]): TableCellRenderer =>

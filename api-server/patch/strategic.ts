@@ -136,8 +136,8 @@ function mergeLists(
 }
 
 /**
- * Sorts the items of a merged list. Items that the patch names are in the order of the patch. The other items keep their original
- * order. A new item directly follows the item that precedes it in the patch.
+ * Sorts a merged list. Items that are in the patch follow the patch's order, and the others keep their original order. A new item
+ * goes directly after its predecessor in the patch.
  */
 function sortInPatchOrder(
   kept: readonly unknown[],

@@ -19,9 +19,7 @@ const environment = new Environment({ unlistedVariablesAreDyn: true, homogeneous
 type Compiled = { readonly run: ParseResult; readonly isTransitionRule: boolean } | { readonly error: string }
 const compiled = new Map<string, Compiled>()
 
-/**
- * Evaluates the `x-kubernetes-validations` of a schema, recursively. Rules that use `oldSelf` run only if there is an old value.
- */
+/** Evaluates a schema's `x-kubernetes-validations` recursively. Rules that use `oldSelf` run only if there is an old value. */
 export function checkCelRules(
   schema: OpenApiSchema | undefined,
   value: unknown,

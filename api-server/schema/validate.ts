@@ -13,7 +13,7 @@ import {
 const MAX_CAUSES = 100
 const patterns = new Map<string, RegExp | undefined>()
 
-/** Checks a custom resource against its schema. The texts are those of a real API server. */
+/** Validates a value against its schema, with the same error messages as kube-apiserver. */
 export function validateAgainstSchema(schema: OpenApiSchema | undefined, value: unknown, path: string): StatusCause[] {
   const causes: StatusCause[] = []
   check(schema, value, path, causes)

@@ -35,7 +35,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A BGP router that the nodes open sessions to.
+          description: A router with which the nodes establish BGP sessions.
           properties:
             apiVersion:
               type: string
@@ -146,7 +146,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A BGP router that the nodes open sessions to.
+          description: A router with which the nodes establish BGP sessions.
           properties:
             apiVersion:
               type: string

@@ -26,8 +26,8 @@ spec:
           type: object
           required:
             - spec
-          description: The problems with Services that the speaker of one node has found. The controller reads it and writes the
-            conditions troupe.dev/SplitBrain and troupe.dev/Reachable into these Services.
+          description: Lists the Service problems that one node's speaker has found. The controller turns them into the Service
+            conditions troupe.dev/SplitBrain and troupe.dev/Reachable.
           properties:
             apiVersion:
               type: string
@@ -46,15 +46,15 @@ spec:
               properties:
                 node:
                   type: string
-                  description: The node of the reporting speaker.
+                  description: The node whose speaker wrote this report.
                 renewTime:
                   type: string
                   format: date-time
-                  description: Time of the last report. It is renewed every 15 seconds while there are findings.
+                  description: When the speaker last wrote this ServiceReport. It does so every 15 seconds while a Service has a problem.
                 findings:
                   type: array
                   maxItems: 500
-                  description: The problems found. Empty if there are none.
+                  description: The problems that the speaker has found with Services. Empty if there are none.
                   items:
                     type: object
                     required:
@@ -74,11 +74,10 @@ spec:
                         type: string
                         description: UID of the Service.
                       reason:
-                        description: "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network
-                          or by a third node that checks for split brain. NoReply: the elected node does not reply to
-                          ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the
-                          elected node. NoSession: only BGP announces the Service, and no session of the node advertises
-                          its routes."
+                        description: The type of problem. GossipSplit and BothAnnounce mean that two nodes announce the same address. NoReply
+                          means that the announcing node does not reply to ARP or NDP. That node reports the cause as
+                          RequestsLost, RepliesLost or NotAnswering. NoSession means that the Service relies on BGP, but
+                          no session of the node advertises it.
                         enum:
                           - GossipSplit
                           - BothAnnounce
@@ -91,11 +90,11 @@ spec:
                       message:
                         type: string
                         maxLength: 1024
-                        description: A human-readable description with the nodes and the address.
+                        description: A human-readable description of the problem.
                       nodes:
                         type: integer
                         minimum: 1
-                        description: Number of nodes that must report this finding before the controller accepts it. Default 1.
+                        description: Number of nodes that must report this problem before the controller accepts it. Default 1.
       served: true
       storage: true
       subresources:

@@ -26,8 +26,8 @@ spec:
           type: object
           required:
             - spec
-          description: The nodes that do not answer the speaker of one node. The controller reads these reports and decides
-            whether a node is dead.
+          description: Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead
+            nodes.
           properties:
             apiVersion:
               type: string
@@ -47,15 +47,15 @@ spec:
               properties:
                 node:
                   type: string
-                  description: The node of the reporting speaker.
+                  description: The node whose speaker wrote this report.
                 renewTime:
                   type: string
                   format: date-time
-                  description: Time of the last report. The speaker renews it every second while any node does not answer.
+                  description: When the speaker last wrote this SilentNodeReport. It does so every second while any node is unresponsive.
                 silent:
                   type: array
                   maxItems: 32
-                  description: The nodes that do not answer the reporting speaker. Empty if all nodes answer.
+                  description: The nodes that do not answer the speaker's probes. Empty if all nodes answer.
                   items:
                     type: object
                     required:
@@ -64,15 +64,15 @@ spec:
                     properties:
                       node:
                         type: string
-                        description: Name of the node.
+                        description: Name of the unresponsive node.
                       forMilliseconds:
                         type: integer
                         minimum: 0
-                        description: How long the node has not answered the reporting speaker.
+                        description: Milliseconds since the node last answered the speaker's probes.
                 answered:
                   type: array
                   maxItems: 32
-                  description: The nodes that still answer the reporting speaker.
+                  description: The nodes that still answer the speaker's probes.
                   items:
                     type: string
       served: true

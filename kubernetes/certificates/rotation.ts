@@ -36,8 +36,8 @@ const checkEveryMs = 12 * 60 * 60 * 1000
 const queueKey = "certificates"
 
 /**
- * Stores the webhook certificates in the Secret, renews them, and injects the CA. Reconciles at the start, every twelve
- * hours, and when the Secret or a CA bundle target changes.
+ * Keeps the webhook certificates in the Secret valid, and injects the CA into the `caBundle` fields. It runs at startup, every
+ * twelve hours, and when the Secret or an object with such a field changes.
  */
 export function startCertificateRotation(options: CertificateRotationOptions): CertificateRotator {
   const { cluster, namespace, secretName, dnsName, serve, log, time = systemClock } = options
@@ -85,10 +85,10 @@ export function startCertificateRotation(options: CertificateRotationOptions): C
     lastOutcomes.set(target, outcome)
     const { name, collection } = target
     const fields = { op: "certRotation", name }
-    if (outcome === "written") log.info(`the CA is injected into ${collection.kind} ${name}`, fields)
+    if (outcome === "written") log.info(`injected the webhook CA certificate into ${collection.kind} ${name}`, fields)
     if (outcome === "missing")
-      log.warn(`there is no ${collection.kind} ${name}: the API server will not call these webhooks`, fields)
-    if (outcome === "no-webhook") log.warn(`${collection.kind} ${name} names no webhook`, fields)
+      log.warn(`${collection.kind} ${name} does not exist, so its webhooks will not be called`, fields)
+    if (outcome === "no-webhook") log.warn(`${collection.kind} ${name} configures no webhook`, fields)
   }
 
   return {

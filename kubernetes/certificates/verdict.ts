@@ -28,14 +28,12 @@ export type CertificateRenewalReason =
   | { readonly kind: "no-ca" | "not-signed-by-ca" | "not-for-servers" | "unusable-ca-key" }
   | { readonly kind: "wrong-name"; readonly dnsName: string }
 
-/**
- * How long before its expiry a certificate is renewed. The margin is large, so that renewal can fail for weeks without an outage.
- */
+/** How long before its expiry a certificate is renewed. Renewal can thus fail for weeks without an outage. */
 const renewBeforeMs = 90 * dayMs
 /** The extended key usage of TLS servers (RFC 5280 §4.2.1.12). */
 const serverUse = "1.3.6.1.5.5.7.3.1"
 
-/** Decides whether the certificates are valid for `dnsName`. Never throws. */
+/** Decides which certificates must be renewed, for example because they expire soon or do not match `dnsName`. Never throws. */
 export function decideCertificateRenewal(
   pems: CertificatePemFiles,
   dnsName: string,
@@ -98,7 +96,7 @@ const isSignedBy = (certificate: X509Certificate, ca: X509Certificate): boolean 
 export function describeCertificateRenewalReason(reason: CertificateRenewalReason): string {
   switch (reason.kind) {
     case "missing":
-      return `there is no ${reason.file}`
+      return `${reason.file} is missing`
     case "unreadable":
       return `${reason.file} is not valid PEM`
     case "not-yet-valid":
@@ -107,9 +105,9 @@ export function describeCertificateRenewalReason(reason: CertificateRenewalReaso
     case "expired":
       return `${reason.file} ${reason.kind === "expired" ? "expired" : "expires"} at ${new Date(reason.atMs).toISOString()}`
     case "wrong-key":
-      return `the private key does not belong to ${reason.file}`
+      return `${reason.file} does not match its private key`
     case "no-ca":
-      return "ca.crt is not the certificate of a CA"
+      return "ca.crt is not a CA certificate"
     case "unusable-ca-key":
       return "ca.key is not an RSA key"
     case "not-signed-by-ca":

@@ -9,9 +9,7 @@ import { systemClock, type ApiClientClock } from "./time.ts"
 type TokenAuthorizationResult =
   | { readonly kind: "allowed"; readonly user: string }
   | { readonly kind: "unauthenticated" | "forbidden"; readonly text: string }
-  /**
-   * The token could not be checked. `reason` must only be logged, not sent to the client, because it may reveal cluster details.
-   */
+  /** The token could not be checked. `reason` may reveal cluster details, so log it but do not send it to the client. */
   | { readonly kind: "unavailable"; readonly text: string; readonly reason: string }
 
 /** Specifies who is authorized: either every user whom RBAC allows to `get` a URL path such as `/metrics`, or one named user. */
@@ -49,8 +47,8 @@ const maxTokenLength = 16_384
 const timeoutMs = 5_000
 
 /**
- * Creates an authorizer that uses TokenReview and SubjectAccessReview. Results are cached by token hash: a minute if
- * allowed, ten seconds if denied. A flood of invalid tokens can delay new clients, but not previously authorized ones.
+ * Creates an authorizer that uses TokenReview and SubjectAccessReview. It caches an approval for a minute and a denial for ten
+ * seconds. A flood of invalid tokens can delay new clients, but not previously authorized ones.
  */
 export function createTokenAuthorizer({
   cluster,
@@ -153,7 +151,10 @@ export function createTokenAuthorizer({
     })
     if (!authorized.ok) return toUnavailableResult(`Authorization for user ${name}`, authorized.error)
     if (getObjectAt(authorized.value, "status")["allowed"] === true) return { kind: "allowed", user: name }
-    return { kind: "forbidden", text: `Authorization denied for user ${name}: may not get ${nonResourceURL}` }
+    return {
+      kind: "forbidden",
+      text: `Authorization denied for user ${name}: RBAC does not allow GET ${nonResourceURL}`,
+    }
   }
 
   return { check, counts: () => ({ ...counts, entries: cache.size }) }

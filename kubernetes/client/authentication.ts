@@ -18,7 +18,7 @@ export function describeAuthenticationFailure(config: KubeConfig, thrown: unknow
   if (path !== undefined) return `${path} is referenced in the kubeconfig but cannot be read (${code})`
   if (/HTTP protocol is not allowed/.test(message))
     return "the API server URL in the kubeconfig uses plain HTTP, which is not allowed"
-  return `no credentials for user "${user?.name ?? ""}": ${getFirstLine(message)}`
+  return `cannot load the credentials of user "${user?.name ?? ""}": ${getFirstLine(message)}`
 }
 
 const getFirstLine = (text: string): string => (text.trim().split("\n")[0] ?? "").slice(0, 200)

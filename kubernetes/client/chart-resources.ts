@@ -55,8 +55,8 @@ export class HelmResourceReconciler {
   readonly #secret: Informer<JsonObject>
   readonly #reconciler: Reconciler
   /**
-   * The resourceVersions of each resource and of the chart's Secret when the resource was last written. The resource is not
-   * written again until one of the two changes.
+   * For each resource, its resourceVersion and that of the chart's Secret at the last write. The write is repeated only when one
+   * of them changes.
    */
   readonly #writtenVersions = new Map<string, string>()
   #lastReport = ""
@@ -67,7 +67,7 @@ export class HelmResourceReconciler {
     this.#collections = configurationCollections(namespace)
     const reconcile = (_key: string, signal: AbortSignal) => this.#reconcile(signal)
     this.#reconciler = startReconciler({
-      description: "resources of the Helm values",
+      description: "resources from the Helm values",
       workers: 1,
       reconcile,
       log,
@@ -99,7 +99,8 @@ export class HelmResourceReconciler {
    */
   async #sync(secret: JsonObject, signal: AbortSignal): Promise<Result<readonly string[], ApiFailure>> {
     const listed = this.#parse(secret)
-    if (listed === undefined) return ok(["The key resources.json is not a list of resources. Nothing was changed."])
+    if (listed === undefined)
+      return ok(["The chart's Secret has no valid list in resources.json. Nothing was changed."])
     const existing = await this.#list(signal)
     if (!existing.ok) return existing
     const foreign = new Map([...existing.value].filter(([, resource]) => !this.#isGenerated(resource)))
@@ -224,11 +225,11 @@ export class HelmResourceReconciler {
   async #report(secret: JsonObject, problems: readonly string[], signal: AbortSignal): Promise<void> {
     const { cluster, namespace, secretName, log, time } = this.#options
     const isApplied = problems.length === 0
-    const message = isApplied ? "All resources of the Helm values are applied." : problems.slice(0, 10).join("\n")
+    const message = isApplied ? "All resources from the Helm values are applied." : problems.slice(0, 10).join("\n")
     const report = `${getResourceVersion(secret)} ${message}`
     if (report === this.#lastReport) return
-    if (isApplied) log.info("applied the resources of the Helm values")
-    else log.error("failed to apply the resources of the Helm values", { error: message })
+    if (isApplied) log.info("applied the resources from the Helm values")
+    else log.error("failed to apply the resources from the Helm values", { error: message })
     const now = formatTimestamp(time.wallMs())
     const body = {
       apiVersion: "v1",

@@ -57,10 +57,7 @@ export interface ClusterApiOptions {
   readonly podName?: string
   /** Receives the text of the ConfigMap `bgpextras`, or an empty string. If absent, the ConfigMap is ignored. */
   readonly readExtras?: (text: string) => void
-  /**
-   * True for a speaker. To save memory, a speaker caches only LoadBalancer Services and their endpoints. It never updates
-   * Services.
-   */
+  /** True for a speaker, which never updates Services and caches only LoadBalancer Services and their endpoints. */
   readonly isSpeaker?: boolean
   readonly log: ApiClientLogger
   readonly time?: ApiClientClock
@@ -75,7 +72,7 @@ export interface KubernetesClusterApi extends ClusterApi {
   /** Returns the counters of each reconciler, keyed by the Kubernetes resource that the reconciler writes. */
   writeCounts(): Readonly<Record<WrittenResource, ReconcilerCounts>>
   /** Creates the BGP backend that configures frr-k8s for one node. Call it at most once. */
-  frrK8s(at: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
+  frrK8s(target: { readonly namespace: string; readonly nodeName: string }): FrrBackendApi
   /** Stops all watches, and resolves when they are closed. */
   stop(): Promise<void>
 }
@@ -92,7 +89,7 @@ type WrittenResource =
   | "services/status"
 
 interface CachedService extends ServicePodSelectionFacts {
-  /** The complete Service, which a status update needs. If it is undefined, the Service is fetched before the update. */
+  /** The complete Service object, kept for status updates. If undefined, the Service is fetched before an update. */
   readonly object: JsonObject | undefined
 }
 
@@ -168,8 +165,7 @@ export function createClusterApi(
     const collections = Object.entries(configurationCollections(namespace))
     const informers = collections.map(([name, collection]) => {
       const keep = createCustomResourceParser(collection, log)
-      // Show each watched IPAddressPool to the status writer, so that the writer can correct a status that another client has
-      // changed.
+      // Pass each IPAddressPool to the status writer, which corrects a status that another client has changed.
       const observeAndKeep: typeof keep = (object, previous) => {
         if (name === "pools") poolStatuses.observe(object)
         return keep(object, previous)
@@ -180,7 +176,7 @@ export function createClusterApi(
   })
   const getNamespaceInformer = once(() => addInformer(namespaceCollection, toNamespaceFacts))
   const getSecretInformer = once(() => {
-    // Start watching the ConfigMap `bgpextras` here too, because it is needed only by speakers, and only speakers watch Secrets.
+    // Only speakers watch Secrets, and only they need the ConfigMap `bgpextras`, so both watches start here.
     watchBgpExtrasConfigMap(context, readExtras)
     return addInformer(secretCollection(namespace), createPasswordSecretParser())
   })
@@ -289,8 +285,8 @@ export function createClusterApi(
       "pods/status": readiness.reconciler.counts(),
       "services/status": conditions.reconciler.counts(),
     }),
-    frrK8s(at) {
-      const host = createFrrK8sBackend(at.nodeName, { ...context, namespace: at.namespace })
+    frrK8s(target) {
+      const host = createFrrK8sBackend(target.nodeName, { ...context, namespace: target.namespace })
       informers.push(host.reconciler)
       return host
     },

@@ -43,7 +43,7 @@ export interface ApiRequest {
   readonly hasExactIntegers?: boolean
   readonly contentType?: string
   readonly signal?: AbortSignal
-  /** Timeout for the whole response or, with `open`, for its headers. Default 30 s. */
+  /** The timeout for the whole response. For `ApiServerClient.open`, it covers only the headers. Default 30 s. */
   readonly timeoutMs?: number
 }
 

@@ -34,7 +34,7 @@ export const narrowCollectionToName = (collection: ApiResourceCollection, name: 
 export const serviceCollection = defineApiCollection("v1", "services", "Service")
 export const nodeCollection = defineApiCollection("v1", "nodes", "Node")
 export const namespaceCollection = defineApiCollection("v1", "namespaces", "Namespace")
-/** Returns the Pods of a namespace that match a label selector. */
+/** Returns the API collection of the Pods in a namespace that match a label selector. */
 export const podCollection = (namespace: string, labelSelector: string): ApiResourceCollection => ({
   ...defineApiCollection("v1", "pods", "Pod", namespace),
   labelSelector,

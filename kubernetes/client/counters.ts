@@ -8,7 +8,7 @@ const latencyBounds: readonly number[] = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4,
 export interface ApiRequestCounter {
   readonly verb: ApiVerb
   readonly resource: string
-  /** HTTP status, or `unreachable` when there was no answer. */
+  /** The HTTP status code, or `unreachable` if there was no response. */
   readonly code: string
   readonly count: number
   /** A histogram of the time from sending a request until its response headers arrived. */

@@ -4,12 +4,11 @@ import path from "node:path"
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 
-/** Returns the path of `~/.kube/config`. */
 export const getHomeKubeconfigPath = (): string => path.join(homedir(), ".kube", "config")
 
 /**
- * Finds the default configuration: the files of `$KUBECONFIG`, the Pod's ServiceAccount, or `~/.kube/config`. `root` is
- * a path prefix for tests.
+ * Returns the kubeconfig files of `$KUBECONFIG`, else `"pod"` inside a Pod, else `~/.kube/config` if it exists. `root` is a path
+ * prefix for tests.
  */
 export function findDefaultKubeconfig(root = ""): readonly string[] | "pod" | undefined {
   const named = (process.env["KUBECONFIG"] ?? "").split(path.delimiter).filter((file) => file !== "")

@@ -74,8 +74,8 @@ export async function dialTls(
 }
 
 /**
- * Calls `run` after each of the delays, and returns a function that cancels the remaining calls. Pending I/O is handled before
- * each call. If the process was paused, it thus notices a connection that has succeeded meanwhile, and does not open another.
+ * Calls `run` after each delay, and returns a function that cancels the remaining calls. Pending I/O runs before each call, so
+ * that a process that was paused does not retry a connection that has succeeded meanwhile.
  */
 function repeat(pausesMs: readonly number[], run: () => void, time: ApiClientClock): () => void {
   const cancelled = new AbortController()

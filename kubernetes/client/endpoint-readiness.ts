@@ -14,7 +14,7 @@ const maxParallelWrites = 16
 interface EndpointUpdate {
   readonly pods: readonly JsonObject[]
   readonly isReady: boolean
-  /** Returns true if the Service (`namespace/name`) may have the readiness of its endpoints changed. */
+  /** Returns true if the endpoints of the Service (`namespace/name`) follow the readiness of their Pods. */
   readonly followsReadiness: (service: string) => boolean
 }
 

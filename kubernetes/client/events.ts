@@ -74,7 +74,6 @@ const messageLimit = 1024
 const nodeEventNamespace = "default"
 const attempts = 6
 
-/** Creates a recorder with an empty queue. */
 export function createEventRecorder(cluster: ApiServerClient, time: ApiClientClock): EventRecorder {
   const seriesByIdentity = new Map<string, EventSeries>()
   const buckets = new Map<string, TokenBucket>()

@@ -37,7 +37,7 @@ function formatTransportError(server: string, thrown: unknown): string {
     case "ENETUNREACH":
       return `there is no route to ${server}`
     case "ETIMEDOUT":
-      return `${server} did not answer in time`
+      return `the connection to ${server} timed out`
     case "ECONNRESET":
     case "EPIPE":
       return `the connection to ${server} broke`

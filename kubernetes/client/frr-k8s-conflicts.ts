@@ -2,10 +2,7 @@ import type { FrrConfigurationSpec } from "../../protocols/frr/object.ts"
 import { type JsonObject, getObjectAt, asString, asObjectArray } from "./json.ts"
 import { getObjectName } from "./metadata.ts"
 
-/**
- * Returns the names of FRRConfigurations that conflict with ours: they configure the same router, neighbor or BFD
- * profile differently.
- */
+/** Returns the names of the FRRConfigurations that configure one of our routers, neighbors or BFD profiles differently. */
 export function findConflictingFrrConfigurations(
   own: FrrConfigurationSpec,
   ownName: string,

@@ -23,9 +23,7 @@ import type { ResourceWriterDependencies } from "./writer.ts"
  * changes are likely then.
  */
 const quietMs = { first: 50, afterWrite: 500 }
-/**
- * The longest time for which further changes can postpone a write of the FRRConfiguration. frr-k8s uses the same debounce time.
- */
+/** The longest time by which further changes can postpone a write of the FRRConfiguration. frr-k8s uses the same value. */
 const maxDebounceMs = 3_000
 /** Retry interval while frr-k8s is not installed. */
 const crdRetryMs = 90_000
@@ -52,9 +50,7 @@ export function createFrrK8sBackend(
   let watching: { readonly sessions: Informer<SessionState>; readonly nodes: Informer<NodeState> } | undefined
   /** The API server's reason for rejecting this node's FRRConfiguration. */
   let refusal: string | undefined
-  /**
-   * The latest error that frr-k8s reported, and the names of the FRRConfigurations that conflicted with this node's at that time.
-   */
+  /** The latest error from frr-k8s, and the names of the FRRConfigurations that then conflicted with this node's. */
   let conflicts: { readonly problem: string; readonly names: readonly string[] } | undefined
   let lastPublished: FrrStatus | undefined
 
@@ -79,7 +75,7 @@ export function createFrrK8sBackend(
       return reportSuccess(true)
     }
     if (present !== undefined || !isNotFound(written.error)) return reportFailure(written.error)
-    const missing = `the cluster has no ${kind} (${apiVersion}) in namespace ${namespace}: install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native)`
+    const missing = `The ${kind} CRD (${apiVersion}) or the namespace ${namespace} does not exist. Install frr-k8s, or use the native BGP backend (METALLB_BGP_TYPE=native).`
     if (refusal !== missing) {
       refusal = missing
       publish()
@@ -198,7 +194,7 @@ function parseNodeState(object: JsonObject): NodeState {
   const [conversion, reload] = [readError(lastConversionResult), readError(lastReloadResult)]
   const problem =
     conversion !== undefined
-      ? `frr-k8s cannot use the FRRConfigurations of this node, and FRR keeps the last valid ones: ${conversion}`
+      ? `frr-k8s rejected the FRRConfigurations of this node, so FRR keeps its last valid configuration: ${conversion}`
       : reload !== undefined
         ? `FRR rejected its configuration: ${reload}`
         : undefined

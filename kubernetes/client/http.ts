@@ -76,7 +76,6 @@ interface Transport {
   readonly shared?: SharedHttp2Connection
 }
 
-/** Sends a request over HTTP/1.1. */
 function sendHttp1(
   { url, method, body, signal }: HttpRequest,
   headers: http.OutgoingHttpHeaders,

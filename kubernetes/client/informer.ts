@@ -65,13 +65,13 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
         isCrdMissing = true
         if (hasWarnedOfCrd) return
         hasWarnedOfCrd = true
-        const install = installedBy === undefined ? "apply the manifests in deploy/crds" : `install ${installedBy}`
-        log.warn(`the cluster has no CRD for ${kind} (${apiVersion}); ${install}`, { resource })
+        const install = installedBy === undefined ? "Apply the manifests in deploy/crds" : `Install ${installedBy}`
+        log.warn(`The cluster has no CRD for ${kind} (${apiVersion}). ${install}.`, { resource })
       },
       unwatchable(reason) {
         if (hasWarnedOfWatch) return
         hasWarnedOfWatch = true
-        log.warn(`watching ${resource} is forbidden; listing them once a minute instead`, { reason })
+        log.warn(`RBAC does not allow watching ${resource}, so they are polled once a minute`, { reason })
       },
       connected() {
         if (connection.kind === "connected") return
@@ -82,7 +82,7 @@ export function startInformer<T>({ cluster, collection, keep, log, time }: Infor
       disconnected(reason) {
         if (connection.kind === "lost" && connection.reason === reason) return
         connection = { kind: "lost", reason }
-        log.warn(`cannot watch ${resource}; using cached state`, { reason })
+        log.warn(`cannot watch ${resource}, so the cached objects may be out of date`, { reason })
         notifyAll((listener) => listener.connection?.())
       },
     },

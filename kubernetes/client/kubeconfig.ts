@@ -115,17 +115,16 @@ function readConfig(file: string): Result<KubeConfig, string> {
 function chooseContext(config: KubeConfig, contextName: string | undefined, from: string): Result<undefined, string> {
   const names = config.contexts.map(({ name }) => name).join(", ") || "none"
   const name = contextName ?? config.currentContext
-  if (!name) return err(`${from} has no current context; choose one of: ${names}`)
+  if (!name) return err(`${from} has no current context (available: ${names})`)
   const context = config.getContextObject(name)
-  if (context === null) return err(`${from} has no context "${name}"; it has: ${names}`)
+  if (context === null) return err(`${from} has no context "${name}" (available: ${names})`)
   config.setCurrentContext(name)
   const cluster = config.getCurrentCluster()
-  if (cluster === null)
-    return err(`${from}: context "${name}" names cluster "${context.cluster}", which does not exist`)
+  if (cluster === null) return err(`${from} has no cluster "${context.cluster}", which context "${name}" refers to`)
   if (config.getCurrentUser() === null)
-    return err(`${from}: context "${name}" names user "${context.user}", which does not exist`)
+    return err(`${from} has no user "${context.user}", which context "${name}" refers to`)
   if (!URL.canParse(cluster.server))
-    return err(`${from}: server "${cluster.server}" of cluster "${cluster.name}" is not a URL`)
+    return err(`${from} has an invalid server URL "${cluster.server}" for cluster "${cluster.name}"`)
   // The Kubernetes client library rejects an `http:` URL unless `skipTLSVerify` is set.
   if (cluster.server.startsWith("http:")) Object.assign(cluster, { skipTLSVerify: true })
   return ok(undefined)

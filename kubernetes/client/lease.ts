@@ -15,7 +15,6 @@ import { formatMicroTimestamp, sleep, systemClock, type ApiClientClock } from ".
  */
 export interface LeaderElectionOptions {
   readonly namespace: string
-  /** The name of the Lease. */
   readonly name: string
   /** The holder identity of this candidate. It must be unique for each process start. */
   readonly identity: string
@@ -49,7 +48,7 @@ type Attempt =
   | { readonly kind: "other"; readonly holder: string }
   | { readonly kind: "failed"; readonly error: ApiFailure }
 
-/** Starts an election. Returns an error that names the invalid option, if there is one. */
+/** Starts a leader election. Returns an error if an option is invalid. */
 export function startLeaderElection(
   cluster: Pick<ApiServerClient, "request">,
   options: LeaderElectionOptions,
@@ -79,8 +78,8 @@ class Election {
   #isLeader = false
   #deadlineMs = 0
   /**
-   * Resolves when the `stopped` handler, which is called when leadership ends, has finished. Undefined if the handler has not
-   * been called since this process last became the leader.
+   * Resolves when the `stopped` handler has finished. Undefined if that handler has not been called since this process last
+   * became the leader.
    */
   #draining: Promise<void> | undefined
   #isDrained = false
@@ -125,9 +124,7 @@ class Election {
     return sinceMs !== undefined && this.#time.monotonicMs() - sinceMs >= this.#options.renewDeadlineMs
   }
 
-  /**
-   * Gives up leadership, waits for the `stopped` handler, and releases the Lease so that another candidate can take it at once.
-   */
+  /** Gives up leadership, waits for the `stopped` handler, and releases the Lease for immediate takeover. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     if (this.#isLeader) this.#stepDown("stopped")
@@ -165,10 +162,7 @@ class Election {
     return undefined
   }
 
-  /**
-   * Keeps renewing the Lease until leadership is lost. During shutdown, it keeps renewing until the `stopped` handler has
-   * finished.
-   */
+  /** Keeps renewing the Lease until leadership is lost or, during shutdown, until the `stopped` handler has finished. */
   async #renew(): Promise<void> {
     const { renewDeadlineMs } = this.#options
     const lost = new AbortController()
@@ -191,7 +185,7 @@ class Election {
         break
       }
       this.#record(attempt)
-      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "no candidate"}`)
+      if (attempt.kind === "other") lose(`the lease ${this.#key} is held by ${attempt.holder || "nobody"}`)
       else if (attempt.kind === "held") {
         this.#deadlineMs = attempt.fromMs + renewDeadlineMs
         cancelDeadline()
@@ -201,10 +195,7 @@ class Election {
     cancelDeadline()
   }
 
-  /**
-   * Waits until the Lease is due for renewal. Returns early if leadership is lost, or when shutdown reaches its next step: `stop`
-   * is called, or the `stopped` handler finishes.
-   */
+  /** Waits until the Lease is due for renewal. Returns early on loss of leadership, on `stop`, or when `stopped` has finished. */
   async #waitForRenewal(lost: AbortSignal): Promise<void> {
     const drained = new AbortController()
     void this.#draining?.then(() => drained.abort())
@@ -314,10 +305,10 @@ class Election {
 
 function validate(options: Required<LeaderElectionOptions>): string | undefined {
   const { namespace, name, identity, leaseDurationMs, renewDeadlineMs, retryPeriodMs } = options
-  if (namespace === "" || name === "") return "leader election: the Lease needs a namespace and a name"
-  if (identity === "") return "leader election: the identity is empty"
-  if (!(retryPeriodMs > 0)) return "leader election: retryPeriod must be greater than zero"
-  if (!(renewDeadlineMs > retryPeriodMs * 1.2)) return "leader election: renewDeadline must exceed retryPeriod × 1.2"
-  if (!(leaseDurationMs > renewDeadlineMs)) return "leader election: leaseDuration must exceed renewDeadline"
+  if (namespace === "" || name === "") return "the leader election Lease needs a namespace and a name"
+  if (identity === "") return "the leader election identity must not be empty"
+  if (!(retryPeriodMs > 0)) return "the leader election retryPeriod must be greater than zero"
+  if (!(renewDeadlineMs > retryPeriodMs * 1.2)) return "the leader election renewDeadline must exceed retryPeriod × 1.2"
+  if (!(leaseDurationMs > renewDeadlineMs)) return "the leader election leaseDuration must exceed renewDeadline"
   return undefined
 }

@@ -17,6 +17,6 @@ export async function* readLines(stream: AsyncIterable<Uint8Array>, onChunk: () 
       start = end + 1
     }
     rest = rest.slice(start)
-    if (rest.length > lineLimit) throw new Error("a watch event exceeds the size limit")
+    if (rest.length > lineLimit) throw new Error(`a watch event is larger than ${lineLimit} characters`)
   }
 }

@@ -29,10 +29,10 @@ export async function loadApiServerClient(
   if (!found.ok) return found
   const { login, from } = found.value
   try {
-    // Load the credentials now, so that a broken credential plugin or a missing file causes one clear error and not one per
-    // watch.
+    // Load the credentials now, so that a broken plugin or a missing file causes one clear error and not one per watch.
     const credentials = await waitWithTimeout(time, credentialTimeoutMs, login.loadCredentials())
-    if (credentials === undefined) return err(`${from}: no credentials after ${credentialTimeoutMs / 1000} s`)
+    if (credentials === undefined)
+      return err(`${from}: loading the credentials timed out after ${credentialTimeoutMs / 1000} s`)
   } catch (thrown) {
     return err(`${from}: ${login.describeFailure(thrown)}`)
   }
@@ -54,19 +54,16 @@ async function findLogin({
   const defaultFiles = findDefaultKubeconfig(root)
   if (defaultFiles === "pod") {
     const from = "the Pod's service account"
-    if (context !== undefined) return err(`${from} has no context "${context}"; only a kubeconfig has contexts`)
+    if (context !== undefined) return err(`context "${context}" cannot be selected without a kubeconfig`)
     return ok({ login: loadServiceAccountLogin(process.env, root), from })
   }
   if (defaultFiles !== undefined) return loadFromKubeconfig(defaultFiles, context)
   return err(
-    `no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, and ${getHomeKubeconfigPath()} does not exist`,
+    `No kubeconfig found. None was given, KUBECONFIG is not set, ${getHomeKubeconfigPath()} does not exist, and this process is not in a Pod.`,
   )
 }
 
-/**
- * Loads a login from kubeconfig files. It avoids the kubeconfig library if possible, because that takes 70 MB and most
- * of the start-up time.
- */
+/** Loads kubeconfig files. If possible, it avoids the Kubernetes client library, which takes 70 MB and is slow to load. */
 async function loadFromKubeconfig(
   files: readonly string[],
   context: string | undefined,

@@ -7,7 +7,7 @@ export const getObjectName = (object: unknown) => asString(getObjectAt(object, "
 /** Returns `metadata.uid`, or an empty string. */
 export const getUid = (object: unknown) => asString(getObjectAt(object, "metadata")["uid"])
 
-/** Compares two resourceVersions of one resource, which are increasing decimal numbers (KEP 5504). */
+/** Returns true if `version` is not older than `minimum`. resourceVersions are increasing decimal numbers (KEP 5504). */
 export function isResourceVersionAtLeast(version: string, minimum: string): boolean {
   return version.length === minimum.length ? version >= minimum : version.length > minimum.length
 }

@@ -31,7 +31,7 @@ export function createOwnPodReferenceLookup(
     if (fetched.ok) return ok({ apiVersion: "v1", kind: "Pod", name, uid: getUid(fetched.value) })
     if (!isNotFound(fetched.error)) return fetched
     log.warn(
-      `there is no Pod ${namespace}/${name}: status objects will have no owner, and will not be garbage-collected`,
+      `Pod ${namespace}/${name} was not found, so the status objects that this process writes will not be garbage-collected`,
     )
     return ok(undefined)
   }

@@ -147,7 +147,7 @@ function markNotReady(pod: JsonObject): JsonObject | undefined {
   return {
     status: "False",
     reason: deadNodeConditionReason,
-    message: "the speakers of other nodes report that this Pod's node is dead",
+    message: "Troupe speakers on other nodes report that this Pod's node is down",
   }
 }
 

@@ -21,7 +21,7 @@ export function createPoolStatusWriter(
 ) {
   const desiredByPool = new Map<string, IpAddressPoolStatusCounters>()
   const { path, resource } = metallbCollection(namespace, "ipaddresspools", "IPAddressPool")
-  const reconciler = startReconciler({ description: "statuses of pools", workers: 2, reconcile, log, time })
+  const reconciler = startReconciler({ description: "IPAddressPool statuses", workers: 2, reconcile, log, time })
 
   async function reconcile(name: string, signal: AbortSignal): Promise<ReconcileResult> {
     const desired = desiredByPool.get(name)

@@ -8,10 +8,7 @@ import { type ApiClientClock, waitWithTimeout } from "./time.ts"
 
 const openWithinMs = 10_000
 
-/**
- * Opens one TCP connection to a Pod's loopback address through the API server. Closing the stream closes the
- * connection.
- */
+/** Opens a TCP connection to a Pod's loopback address through the API server. Closing the stream closes the connection. */
 export async function forwardPort(
   config: KubeConfig,
   time: ApiClientClock,
@@ -36,7 +33,7 @@ export async function forwardPort(
       getMessage(thrown).endsWith(" 403")
         ? err(
             toUnreachableFailure(
-              `you may not forward ports to Pods of ${namespace} (missing permission: create pods/portforward)`,
+              `you may not forward ports to Pods in namespace ${namespace} (missing permission: create pods/portforward)`,
             ),
           )
         : fail(getMessage(thrown)),

@@ -51,7 +51,7 @@ export type ReconcileResult =
   | { readonly kind: "failed"; readonly reason: string; readonly isPermanent: boolean; readonly retryAfterMs?: number }
 
 export interface ReconcilerOptions {
-  /** Describes the reconciled objects in log messages, for example `statuses of pools`. */
+  /** Describes the reconciled objects in log messages, for example `IPAddressPool statuses`. */
   readonly description: string
   readonly workers: number
   readonly reconcile: (key: string, signal: AbortSignal) => Promise<ReconcileResult>
@@ -203,13 +203,13 @@ export function startReconciler({ description, workers, reconcile, log, time }: 
     failing.add(key)
     if (reasons.has(reason) || reasons.size >= loggedReasons) return
     reasons.add(reason)
-    log.warn(`cannot write the ${description}; trying again`, { key, reason })
+    log.warn(`failed to write the ${description}, will retry`, { key, reason })
   }
 
   function logRecovery(key: string): void {
     if (!failing.delete(key) || failing.size > 0) return
     reasons.clear()
-    log.info(`the ${description} can be written again`)
+    log.info(`writing the ${description} succeeded again`)
   }
 
   function forget(): void {
@@ -248,7 +248,7 @@ function toWorkResult(result: ReconcileResult): ReconcileOutcomeLabel {
 /** Converts a failed request to a reconcile result. */
 export function toReconcileResult(error: ApiFailure): ReconcileResult {
   if (error.kind === "unreachable") return { kind: "failed", reason: error.message, isPermanent: false }
-  // A 404 can also mean that the CRD is missing. The informer logs that case.
+  // On 404, the object was deleted or its CRD is missing. The informer logs a missing CRD.
   if (error.status === 409 || error.status === 404) return { kind: "conflict" }
   const { status, message, retryAfterMs } = error
   const isPermanent = status < 500 && status !== 408 && status !== 429

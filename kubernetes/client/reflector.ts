@@ -12,9 +12,7 @@ import { computeBackoffMs, sleep, type ApiClientClock } from "./time.ts"
 export interface ReflectorEventHandlers<T> {
   /** An object was added, changed or deleted. `value` is undefined if it was deleted. */
   changed(key: string, value: T | undefined): void
-  /**
-   * Called after each complete list of the collection has been applied to the cache. The cache is usable after the first call.
-   */
+  /** Called each time a complete list has been applied to the cache. The cache is usable after the first call. */
   listed(): void
   connected(): void
   disconnected(reason: string): void
@@ -176,9 +174,7 @@ export class Reflector<T> {
     return outcome
   }
 
-  /**
-   * Lists the collection page by page, and updates the cache after the last page. Each page is converted at once, to save memory.
-   */
+  /** Lists the collection and updates the cache after the last page. Each page is converted on arrival, to save memory. */
   async #list(): Promise<Outcome> {
     const entries = new Map<string, ObjectCacheEntry<T>>()
     let next: string | undefined
@@ -248,9 +244,8 @@ export class Reflector<T> {
   }
 
   /**
-   * Lists the collection again if the API server's resourceVersion has gone backwards, as after etcd is restored from a backup. A
-   * watch cannot detect this case: it just receives no events. This check runs alongside the watch, because the check can block
-   * while etcd elects a leader.
+   * Relists if the API server's resourceVersion has gone backward, as after an etcd restore. A watch cannot detect this, because
+   * it just receives no events. The watch does not wait for this check, which can block during an etcd election.
    */
   async #detectRollback(from: string, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; failures++) {

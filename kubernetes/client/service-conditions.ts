@@ -18,7 +18,7 @@ export function createServiceConditionWriter(
   log: ApiClientLogger,
   time: ApiClientClock,
 ) {
-  const reconciler = startReconciler({ description: "conditions of Services", workers: 1, reconcile, log, time })
+  const reconciler = startReconciler({ description: "Service conditions", workers: 1, reconcile, log, time })
   /** The desired conditions, by condition type. */
   const desired = new Map<string, DesiredServiceConditions["services"]>()
 

@@ -18,7 +18,7 @@ export interface AnnouncementStatusObject {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
-  /** The node name, taken from the status object's labels. The `service` field is also taken from the labels. */
+  /** The node's name. Like `service`, it comes from the object's labels and not from its status. */
   readonly node: string
   readonly service: ServiceKey
   readonly ownerReferences: readonly unknown[]
@@ -38,10 +38,7 @@ export interface DesiredAnnouncementStatus {
   readonly kind: AnnouncementStatusKind
   readonly nodeName: string
   readonly service: ServiceKey
-  /**
-   * The network interfaces (layer 2) or BGP peers through which this node announces the Service. Undefined if this node does not
-   * announce the Service.
-   */
+  /** The interfaces (layer 2) or BGP peers through which this node announces the Service, or undefined if it does not. */
   readonly list: readonly string[] | undefined
 }
 

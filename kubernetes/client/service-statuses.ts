@@ -177,7 +177,7 @@ export function createAnnouncementStatusWriter(kind: AnnouncementStatusKind, con
       if (asString(getObjectAt(object, "metadata")["deletionTimestamp"]) !== "") return undefined
       const found = parseAnnouncementStatusObject(kind, object)
       if (found === undefined)
-        log.error(`${names.kind} ${getObjectName(object)} lacks a label; it is ignored`, {
+        log.error(`${names.kind} ${getObjectName(object)} is ignored because a required label is missing`, {
           labels: Object.values(announcementStatusLabelKeys),
         })
       return found

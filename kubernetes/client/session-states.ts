@@ -23,10 +23,7 @@ const labelNames = { node: `${apiGroup}/node`, peer: `${apiGroup}/peer` } as con
 // Retry interval while the CRD is not installed.
 const crdRetryMs = 90_000
 
-/**
- * Reconciles one BGPSessionState for each session of this node, and deletes those of removed peers. Writes nothing
- * while the CRD is missing.
- */
+/** Reconciles one BGPSessionState for each session of this node, and deletes stale ones. Writes nothing without the CRD. */
 export function createBgpSessionStateWriter(context: ResourceWriterDependencies) {
   const { cluster, namespace, startInformer, log, time } = context
   const collection = bgpSessionStateCollection(namespace)

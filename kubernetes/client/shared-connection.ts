@@ -21,10 +21,7 @@ const streamWindowBytes = 1024 * 1024
 /** The flow-control window of the whole connection. It is large, so that one unread response cannot block others. */
 const connectionWindowBytes = 1024 * streamWindowBytes
 
-/**
- * Multiplexes all requests over one HTTP/2 connection. HTTP/1.1 would need a connection for each of a speaker's 17 or
- * more watches.
- */
+/** Multiplexes all requests over one HTTP/2 connection. HTTP/1.1 would need one for each of a speaker's 17 or more watches. */
 export class SharedHttp2Connection {
   readonly #server: URL
   readonly #tls: ClientTlsOptions
@@ -87,8 +84,7 @@ export class SharedHttp2Connection {
         this.retire()
         this.#current = Promise.resolve(this.#open(socket))
       },
-      // The new connection failed too. Keep the old connection, which may recover. The next health check tries to replace it
-      // again.
+      // The new connection failed too. Keep the old one, which may recover. The next health check tries again.
       () => undefined,
     )
     await this.#failover
@@ -242,7 +238,7 @@ const createFailoverError = (): Error =>
   Object.assign(new Error("the connection to the API server stopped responding and was replaced"), { code: "FAILOVER" })
 const notProcessed = "REFUSED_STREAM"
 const createRefusedError = (): Error =>
-  Object.assign(new Error("the server did not process the request"), { code: notProcessed })
+  Object.assign(new Error("the API server did not process the request"), { code: notProcessed })
 const createTimeoutError = (): Error => Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })
 const createResetError = (): Error => Object.assign(new Error("the connection ended"), { code: "ECONNRESET" })
 

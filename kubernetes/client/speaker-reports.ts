@@ -46,7 +46,7 @@ export function createSpeakerReportWriter<Report extends { readonly nodeName: st
     if (isNotFound(error))
       return {
         kind: "failed",
-        reason: `the cluster has no CRD for ${kind}; apply the manifests in deploy/crds`,
+        reason: `The cluster has no CRD for ${kind}. Apply the manifests in deploy/crds.`,
         isPermanent: true,
       }
     return toReconcileResult(error)

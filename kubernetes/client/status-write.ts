@@ -48,10 +48,7 @@ export function createLoadBalancerStatusWriter(
     return { kind: "written", resourceVersion: getResourceVersion(response.value) }
   }
 
-  /**
-   * Returns the newest known version of a Service: the response to our last write if the cache lags behind, or else the cached
-   * Service.
-   */
+  /** Returns the newest known version of a Service: the cached one or, if the cache lags, the response to our last write. */
   const getNewest = (key: ServiceKey): JsonObject | undefined => written.get(key) ?? getCached(key)
 
   async function read({

@@ -16,7 +16,7 @@ export interface ClusterChangeFeed {
 }
 
 /** A function that delivers one change to a subscriber's handlers. */
-export type ChangeFeedNotification = (on: ClusterWatchHandlers) => void
+export type ChangeFeedNotification = (handlers: ClusterWatchHandlers) => void
 
 interface ChangeFeedListener {
   notify(notification: ChangeFeedNotification): void
@@ -122,10 +122,7 @@ export function createEndpointsChangeFeed(
 // within milliseconds.
 const burstMs = 25
 
-/**
- * Creates a `ClusterChangeFeed` that sends the complete state after each burst of changes. It sends
- * nothing until every informer has listed its collection.
- */
+/** Creates a feed that sends the complete state after each burst of changes, once every informer has listed its collection. */
 export function createSnapshotChangeFeed(
   informers: readonly Informer<unknown>[],
   toNotification: () => ChangeFeedNotification,

@@ -7,8 +7,8 @@ import type { ChangeFeedNotification, ClusterChangeFeed } from "./topics.ts"
  * is called synchronously, or after `stop`.
  */
 export function subscribeToChangeFeeds(
-  topics: readonly ClusterChangeFeed[],
-  on: ClusterWatchHandlers,
+  feeds: readonly ClusterChangeFeed[],
+  handlers: ClusterWatchHandlers,
   server: string,
   log: ApiClientLogger,
 ): { stop(): void } {
@@ -20,20 +20,20 @@ export function subscribeToChangeFeeds(
   const notify: (notification: ChangeFeedNotification) => void = (notification) => {
     if (isStopped) return
     try {
-      notification(on)
+      notification(handlers)
     } catch (error) {
       log.error("a handler of Kubernetes watch events threw an error", { error })
     }
   }
 
   function onReady(): void {
-    if (isSynced || isStopped || !topics.every((topic) => topic.isReady())) return
+    if (isSynced || isStopped || !feeds.every((feed) => feed.isReady())) return
     isSynced = true
     notify((on) => on.synced())
   }
 
   function onConnectionChange(): void {
-    const states = topics.flatMap((topic) => topic.getConnections())
+    const states = feeds.flatMap((feed) => feed.getConnections())
     const lost = states.find((state) => state.kind === "lost")
     if (lost === undefined && states.some((state) => state.kind === "connecting")) return
     const isConnected = lost === undefined
@@ -45,9 +45,9 @@ export function subscribeToChangeFeeds(
   const listener = { notify, onReady, onConnectionChange }
   queueMicrotask(() => {
     if (isStopped) return
-    for (const topic of topics) {
-      for (const notification of topic.replay()) notify(notification)
-      topic.listeners.add(listener)
+    for (const feed of feeds) {
+      for (const notification of feed.replay()) notify(notification)
+      feed.listeners.add(listener)
     }
     onConnectionChange()
     onReady()
@@ -56,7 +56,7 @@ export function subscribeToChangeFeeds(
   return {
     stop() {
       isStopped = true
-      for (const topic of topics) topic.listeners.delete(listener)
+      for (const feed of feeds) feed.listeners.delete(listener)
     },
   }
 }

@@ -14,7 +14,6 @@ import type { ApiClientClock } from "./time.ts"
 /** The dependencies of a reconciler that writes the Kubernetes objects of one kind. */
 export interface ResourceWriterDependencies {
   readonly cluster: ApiServerClient
-  /** The namespace of the objects. */
   readonly namespace: string
   readonly getOwnPod: OwnPodReferenceLookup
   /** Starts an informer. It is stopped when the `ClusterApi` is stopped. */

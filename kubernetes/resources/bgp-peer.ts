@@ -59,7 +59,7 @@ export const bgpPeerCrdDescription: CrdDescription = {
   versions: [
     {
       name: "v1beta1",
-      description: "A BGP router that the nodes open sessions to.",
+      description: "A router with which the nodes establish BGP sessions.",
       isStorage: false,
       deprecationWarning: "v1beta1 is deprecated, please use v1beta2",
       properties: { spec: v1beta1, status: emptyStatusSchema("BGPPeer") },
@@ -67,7 +67,7 @@ export const bgpPeerCrdDescription: CrdDescription = {
     },
     {
       name: "v1beta2",
-      description: "A BGP router that the nodes open sessions to.",
+      description: "A router with which the nodes establish BGP sessions.",
       isStorage: true,
       properties: { spec: v1beta2, status: emptyStatusSchema("BGPPeer") },
       columns,

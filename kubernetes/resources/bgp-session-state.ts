@@ -3,8 +3,8 @@ import { objectSchema, stringSchema } from "../../config/resources/schema.ts"
 import { emptyObjectSchema } from "./fields.ts"
 import type { CrdDescription } from "./kind.ts"
 
-/** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s. */
-const status = objectSchema("The state of the session.", {
+/** The schema of a BGPSessionState's status. The first five fields match those of frr-k8s's kind of the same name. */
+const status = objectSchema("The state of the BGP session.", {
   bgpStatus: stringSchema("State of the session: Idle, Connect, Active, OpenSent, OpenConfirm or Established."),
   bfdStatus: stringSchema("State of the path: up, down, init, adminDown, or N/A without BFD."),
   node: stringSchema("The node whose speaker runs this BGP session."),
@@ -15,7 +15,7 @@ const status = objectSchema("The state of the session.", {
     format: "date-time",
     description: "The time at which the session was established. Absent while it is down.",
   }),
-  lastError: stringSchema("Why the session is not up, or why it last went down."),
+  lastError: stringSchema("Why the BGP session is not established, or why it last went down."),
 })
 
 export const bgpSessionStateCrdDescription: CrdDescription = {
@@ -25,7 +25,7 @@ export const bgpSessionStateCrdDescription: CrdDescription = {
   versions: [
     {
       name: "v1beta1",
-      description: `The state of one BGP session of one node. Written by speakers. Labels: ${apiGroup}/node, ${apiGroup}/peer (the BGPPeer).`,
+      description: `The state of one BGP session of one node. Written by speakers. The labels ${apiGroup}/node and ${apiGroup}/peer identify the node and the BGPPeer.`,
       isStorage: true,
       properties: { spec: emptyObjectSchema(), status },
       columns: [

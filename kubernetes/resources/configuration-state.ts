@@ -32,7 +32,7 @@ const condition = objectSchema(
   ["lastTransitionTime", "message", "reason", "status", "type"],
 )
 
-const status = objectSchema("Whether the component accepted the configuration.", {
+const status = objectSchema("Whether the controller or speaker accepted the configuration.", {
   conditions: arraySchema(condition, {
     description: "One condition for each part of the controller or speaker that validates the configuration.",
     "x-kubernetes-list-map-keys": ["type"],
@@ -49,7 +49,7 @@ export const configurationStateCrdDescription: CrdDescription = {
     {
       name: "v1beta1",
       description:
-        "Whether the controller, or the speaker of one node, accepted the present configuration. Labels: metallb.io/component-type (controller or speaker), metallb.io/node-name (speakers).",
+        "Whether the controller, or the speaker of one node, accepted the current configuration. The label metallb.io/component-type is controller or speaker. The label metallb.io/node-name names a speaker's node.",
       isStorage: true,
       properties: { status },
       columns: [

@@ -2,10 +2,7 @@ import { metallbApiGroup } from "./kind.ts"
 
 type Fields = Readonly<Record<string, unknown>>
 
-/**
- * The BGPPeer fields that are identical in v1beta1 and v1beta2. The timer fields are not listed, because they can be unset only
- * in v1beta2.
- */
+/** The BGPPeer fields that are identical in v1beta1 and v1beta2. The timers differ, because only v1beta2 can leave them unset. */
 const shared = [
   "myASN",
   "peerASN",
@@ -18,10 +15,7 @@ const shared = [
   "ebgpMultiHop",
 ] as const
 
-/**
- * Converts a BGPPeer like MetalLB's webhook: drops fields that v1beta1 lacks, and turns unset timers into `0s`. Never
- * throws.
- */
+/** Converts a BGPPeer as MetalLB does: fields that v1beta1 lacks are dropped, and unset timers become `0s`. Never throws. */
 export function convertBGPPeer<Peer extends object>(peer: Peer, version: string): Peer {
   return convertFields(peer as Fields, version) as Peer
 }

@@ -1,7 +1,7 @@
 import { objectSchema, type TypedSchema, stringSchema } from "../../config/resources/schema.ts"
 import { omitUndefined } from "../../common/omit-undefined.ts"
 
-/** The description of a custom resource from which its CRD is generated. */
+/** The input from which the CRD of a custom resource is generated. */
 export interface CrdDescription {
   /** The API group. It defaults to `metallb.io`. */
   readonly group?: string
@@ -89,7 +89,7 @@ const buildObjectSchema = ({ description, properties, required = [] }: CrdVersio
     required,
   )
 
-// MetalLB's CRDs have this annotation, and tools compare it, so Troupe's have it too.
+// Copied from MetalLB's CRDs, because tools that compare CRDs also compare this annotation.
 const annotations = { "controller-gen.kubebuilder.io/version": "v0.19.0" }
 
 const conversion = {

@@ -11,16 +11,16 @@ const finding = objectSchema(
     uid: stringSchema("UID of the Service."),
     reason: enumSchema({
       description:
-        "GossipSplit, BothAnnounce: another node also announces an address of the Service, as seen on the network or by a third node that checks for split brain. NoReply: the elected node does not reply to ARP or NDP. RequestsLost, RepliesLost, NotAnswering: the cause of that, as reported by the elected node. NoSession: only BGP announces the Service, and no session of the node advertises its routes.",
+        "The type of problem. GossipSplit and BothAnnounce mean that two nodes announce the same address. NoReply means that the announcing node does not reply to ARP or NDP. That node reports the cause as RequestsLost, RepliesLost or NotAnswering. NoSession means that the Service relies on BGP, but no session of the node advertises it.",
       enum: [...serviceProblemReasons],
     }),
     message: stringSchema({
       maxLength: 1024,
-      description: "A human-readable description with the nodes and the address.",
+      description: "A human-readable description of the problem.",
     }),
     nodes: integerSchema({
       minimum: 1,
-      description: "Number of nodes that must report this finding before the controller accepts it. Default 1.",
+      description: "Number of nodes that must report this problem before the controller accepts it. Default 1.",
     }),
   },
   ["namespace", "name", "uid", "reason", "message"],
@@ -30,14 +30,15 @@ const finding = objectSchema(
 export const serviceReportSpecSchema = objectSchema(
   {},
   {
-    node: stringSchema("The node of the reporting speaker."),
+    node: stringSchema("The node whose speaker wrote this report."),
     renewTime: stringSchema({
       format: "date-time",
-      description: "Time of the last report. It is renewed every 15 seconds while there are findings.",
+      description:
+        "When the speaker last wrote this ServiceReport. It does so every 15 seconds while a Service has a problem.",
     }),
     findings: arraySchema(finding, {
       maxItems: maxServiceProblemsPerReport,
-      description: "The problems found. Empty if there are none.",
+      description: "The problems that the speaker has found with Services. Empty if there are none.",
     }),
   },
   ["node", "renewTime", "findings"],
@@ -50,7 +51,7 @@ export const serviceReportCrdDescription: CrdDescription = {
   versions: [
     {
       name: "v1beta1",
-      description: `The problems with Services that the speaker of one node has found. The controller reads it and writes the conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable into these Services.`,
+      description: `Lists the Service problems that one node's speaker has found. The controller turns them into the Service conditions ${apiGroup}/SplitBrain and ${apiGroup}/Reachable.`,
       isStorage: true,
       properties: { spec: serviceReportSpecSchema },
       required: ["spec"],

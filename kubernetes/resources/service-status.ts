@@ -16,7 +16,7 @@ const identity = {
 const l2Status = objectSchema("The node and the interfaces that receive the traffic of the Service.", {
   interfaces: arraySchema(
     objectSchema({}, { name: stringSchema("Name of the interface.") }),
-    "Interfaces that answer for the address. Empty means all interfaces of the node.",
+    "The interfaces that answer ARP and NDP requests for the Service's address. Empty means all interfaces of the node.",
   ),
   ...identity,
 })
@@ -38,7 +38,7 @@ export const serviceL2StatusCrdDescription: CrdDescription = {
   versions: [
     {
       name: "v1beta1",
-      description: "Which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
+      description: "Shows which node receives the traffic of a Service in layer 2 mode. Written by speakers.",
       isStorage: true,
       properties: { spec: emptyObjectSchema(), status: l2Status },
       columns: defineColumns("Allocated Node"),

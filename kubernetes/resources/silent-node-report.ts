@@ -6,10 +6,10 @@ import type { CrdDescription } from "./kind.ts"
 const silent = objectSchema(
   {},
   {
-    node: stringSchema("Name of the node."),
+    node: stringSchema("Name of the unresponsive node."),
     forMilliseconds: integerSchema({
       minimum: 0,
-      description: "How long the node has not answered the reporting speaker.",
+      description: "Milliseconds since the node last answered the speaker's probes.",
     }),
   },
   ["node", "forMilliseconds"],
@@ -19,18 +19,19 @@ const silent = objectSchema(
 export const silentNodeReportSpecSchema = objectSchema(
   {},
   {
-    node: stringSchema("The node of the reporting speaker."),
+    node: stringSchema("The node whose speaker wrote this report."),
     renewTime: stringSchema({
       format: "date-time",
-      description: "Time of the last report. The speaker renews it every second while any node does not answer.",
+      description:
+        "When the speaker last wrote this SilentNodeReport. It does so every second while any node is unresponsive.",
     }),
     silent: arraySchema(silent, {
       maxItems: maxSilentNodesPerReport,
-      description: "The nodes that do not answer the reporting speaker. Empty if all nodes answer.",
+      description: "The nodes that do not answer the speaker's probes. Empty if all nodes answer.",
     }),
     answered: arraySchema(stringSchema(), {
       maxItems: maxSilentNodesPerReport,
-      description: "The nodes that still answer the reporting speaker.",
+      description: "The nodes that still answer the speaker's probes.",
     }),
   },
   ["node", "renewTime", "silent", "answered"],
@@ -44,7 +45,7 @@ export const silentNodeReportCrdDescription: CrdDescription = {
     {
       name: "v1beta1",
       description:
-        "The nodes that do not answer the speaker of one node. The controller reads these reports and decides whether a node is dead.",
+        "Lists the nodes that do not answer one speaker's probes. The controller uses these reports to detect dead nodes.",
       isStorage: true,
       properties: { spec: silentNodeReportSpecSchema },
       required: ["spec"],

@@ -19,7 +19,7 @@ const operations: readonly string[] = ["CREATE", "UPDATE", "DELETE"] satisfies A
 export function readAdmissionReview(body: unknown): Result<AdmissionRequest, string> {
   const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "AdmissionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
-    return err(`the body is not an AdmissionReview of ${versions.join(" or ")}`)
+    return err(`the request body is not an AdmissionReview with apiVersion ${versions.join(" or ")}`)
   const request = getObjectAt(body, "request")
   const uid = asString(request["uid"])
   return uid === "" ? err("the AdmissionReview has no request.uid") : ok({ apiVersion, uid, request })
@@ -35,7 +35,7 @@ export function readWebhookValidationRequest(
     return err(`request.operation ${JSON.stringify(operation)} is not CREATE, UPDATE or DELETE`)
   const field = operation === "DELETE" ? "oldObject" : "object"
   const object = request[field]
-  if (!isObject(object)) return err(`request.${field} is not an object`)
+  if (!isObject(object)) return err(`request.${field} of the AdmissionReview is not an object`)
   const apiVersion = `metallb.io/${version}`
   if (object["kind"] !== kind || object["apiVersion"] !== apiVersion)
     return err(`request.${field} is not a valid ${kind} of ${apiVersion}`)

@@ -12,14 +12,11 @@ export interface ConversionReviewResult {
   readonly failure?: string
 }
 
-/**
- * Converts all objects of a ConversionReview, or responds with `Failure`. Returns an error only if the body is not a
- * ConversionReview.
- */
+/** Converts the objects of a ConversionReview, or responds with `Failure`. Returns an error only for a malformed request. */
 export function handleConversionReview(body: unknown): Result<ConversionReviewResult, string> {
   const { apiVersion, kind } = getObjectAt(body)
   if (kind !== "ConversionReview" || typeof apiVersion !== "string" || !versions.includes(apiVersion))
-    return err(`the body is not a ConversionReview of ${versions.join(" or ")}`)
+    return err(`the request body is not a ConversionReview with apiVersion ${versions.join(" or ")}`)
   const { uid, desiredAPIVersion, objects } = getObjectAt(body, "request")
   if (asString(uid) === "") return err("the ConversionReview has no request.uid")
   const respond = (response: JsonObject) => ({ apiVersion, kind: "ConversionReview", response: { uid, ...response } })

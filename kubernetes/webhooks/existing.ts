@@ -70,5 +70,5 @@ async function list(
     next = asString(getObjectAt(response.value, "metadata")["continue"]) || undefined
     if (next === undefined) return ok(found)
   }
-  return err(`there are more than ${maxPages * pageSize} ${resource}`)
+  return err(`the webhook cannot list more than ${maxPages * pageSize} ${resource}`)
 }

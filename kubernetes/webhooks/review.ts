@@ -32,10 +32,7 @@ const deprecated = "disable mp is deprecated and has no effect since it's the de
 
 type ListNames = readonly [ConfigurationResourceListName, ...ConfigurationResourceListName[]]
 
-/**
- * For each kind, the existing resources that the webhook must list to validate an object of that kind. The first entry is the
- * kind itself.
- */
+/** For each kind, the resource lists that the webhook needs to validate an object. The kind's own list comes first. */
 const listsByKind: Readonly<Record<Exclude<ConfigurationKind, "BFDProfile">, ListNames>> = {
   IPAddressPool: ["pools"],
   L2Advertisement: ["l2Advertisements", "pools"],

@@ -2,7 +2,7 @@ import { omitUndefined } from "../../../common/omit-undefined.ts"
 import type { EndpointSliceEntry, ServiceKey } from "../../../config/facts.ts"
 import { type JsonObject, getObjectAt, asString, asStringArray, asObjectArray } from "../json.ts"
 
-/** One EndpointSlice: part of a Service's endpoints. */
+/** The fields that Troupe uses from an EndpointSlice. */
 export interface EndpointSliceFacts {
   readonly service: ServiceKey
   readonly endpoints: readonly EndpointSliceEntry[]

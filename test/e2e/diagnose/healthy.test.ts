@@ -159,7 +159,10 @@ async function throughTheApi(t: ExecutionContext, lab: Lab): Promise<void> {
   try {
     const [without] = await runDiagnose()
     t.is(without?.state, "unknown")
-    t.regex(without?.line ?? "", /the network was not probed .*you may not forward ports to Pods of metallb-system/)
+    t.regex(
+      without?.line ?? "",
+      /the network was not probed .*you may not forward ports to Pods in namespace metallb-system/,
+    )
     for (const { name } of lab.layout.nodes)
       gateway.forwards.set(`speaker-${name}`, getLabDebugSocketPath(lab.layout, name))
     const [found] = await runDiagnose()

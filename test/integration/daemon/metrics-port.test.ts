@@ -122,7 +122,7 @@ test("authorized users read the metrics, and others get the reason", async (t) =
   })
   t.deepEqual(await curl("/metrics", ...as("intruder")), {
     status: 403,
-    body: "Authorization denied for user intruder: may not get /metrics\n",
+    body: "Authorization denied for user intruder: RBAC does not allow GET /metrics\n",
   })
   t.regex((await curl("/metrics", "-i")).body, /www-authenticate: Bearer/i)
   const review = reviews.find(({ kind }) => kind === "SubjectAccessReview")

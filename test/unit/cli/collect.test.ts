@@ -123,7 +123,10 @@ test.serial("the archive has objects, logs, explanations and the daemons' status
   // errors.txt lists the missing parts.
   const errors = files.get("errors.txt") ?? ""
   t.regex(errors, /^pods\/speaker-1\/speaker\.log: /m)
-  t.regex(errors, /^daemons\/speaker-1: port forwarding: you may not forward ports to Pods of metallb-system/m)
+  t.regex(
+    errors,
+    /^daemons\/speaker-1: port forwarding: you may not forward ports to Pods in namespace metallb-system/m,
+  )
   t.notRegex(errors, /frr/, "what is not installed is no error")
 
   // The archive can be analyzed without the cluster.

@@ -39,7 +39,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A BGP router that the nodes open sessions to.
+          description: A router with which the nodes establish BGP sessions.
           properties:
             apiVersion:
               type: string
@@ -150,7 +150,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A BGP router that the nodes open sessions to.
+          description: A router with which the nodes establish BGP sessions.
           properties:
             apiVersion:
               type: string

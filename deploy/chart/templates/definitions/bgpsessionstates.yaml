@@ -47,7 +47,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "The state of one BGP session of one node. Written by speakers. Labels: troupe.dev/node, troupe.dev/peer (the BGPPeer)."
+          description: The state of one BGP session of one node. Written by speakers. The labels troupe.dev/node and troupe.dev/peer identify the node and the BGPPeer.
           properties:
             apiVersion:
               type: string
@@ -62,7 +62,7 @@ spec:
               description: Unused.
             status:
               type: object
-              description: The state of the session.
+              description: The state of the BGP session.
               properties:
                 bgpStatus:
                   type: string
@@ -88,7 +88,7 @@ spec:
                   description: The time at which the session was established. Absent while it is down.
                 lastError:
                   type: string
-                  description: Why the session is not up, or why it last went down.
+                  description: Why the BGP session is not established, or why it last went down.
       served: true
       storage: true
       subresources:

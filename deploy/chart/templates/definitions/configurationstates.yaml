@@ -34,7 +34,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "Whether the controller, or the speaker of one node, accepted the present configuration. Labels: metallb.io/component-type (controller or speaker), metallb.io/node-name (speakers)."
+          description: Whether the controller, or the speaker of one node, accepted the current configuration. The label metallb.io/component-type is controller or speaker. The label metallb.io/node-name names a speaker's node.
           properties:
             apiVersion:
               type: string
@@ -46,7 +46,7 @@ spec:
               type: object
             status:
               type: object
-              description: Whether the component accepted the configuration.
+              description: Whether the controller or speaker accepted the configuration.
               properties:
                 conditions:
                   type: array

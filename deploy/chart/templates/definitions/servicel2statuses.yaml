@@ -34,7 +34,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Which node receives the traffic of a Service in layer 2 mode. Written by speakers.
+          description: Shows which node receives the traffic of a Service in layer 2 mode. Written by speakers.
           properties:
             apiVersion:
               type: string
@@ -53,7 +53,7 @@ spec:
               properties:
                 interfaces:
                   type: array
-                  description: Interfaces that answer for the address. Empty means all interfaces of the node.
+                  description: The interfaces that answer ARP and NDP requests for the Service's address. Empty means all interfaces of the node.
                   items:
                     type: object
                     properties:

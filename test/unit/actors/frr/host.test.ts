@@ -91,7 +91,7 @@ test("without frr-k8s, an error is reported only if there is a peer, and the obj
   )
   host.desire(configurationOf(exampleRouter))
   await until(() => seen.at(-1)?.problem !== undefined, "the problem")
-  t.regex(seen.at(-1)?.problem ?? "", /^the cluster has no FRRConfiguration .*: install frr-k8s, or /)
+  t.regex(seen.at(-1)?.problem ?? "", /^The FRRConfiguration CRD .* does not exist\. Install frr-k8s, or /)
   await install()
   await until(() => find() !== undefined && seen.at(-1)?.problem === undefined, "written")
   t.deepEqual(

@@ -202,9 +202,9 @@ test("a missing CRD is logged, counts as empty, and does not block the sync", as
   await synced()
   t.like(configurations[0], { pools: [{ name: "blue" }], peers: [] })
   t.deepEqual(
-    log.lines.filter((line) => line.startsWith("warn the cluster has no")),
+    log.lines.filter((line) => line.startsWith("warn The cluster has no")),
     [
-      'warn the cluster has no CRD for BGPPeer (metallb.io/v1beta2); apply the manifests in deploy/crds {"resource":"bgppeers"}',
+      'warn The cluster has no CRD for BGPPeer (metallb.io/v1beta2). Apply the manifests in deploy/crds. {"resource":"bgppeers"}',
     ],
   )
   installed = true

@@ -132,7 +132,7 @@ test("without the Pod the object has no owner, which is logged once", async (t) 
   api.reportConfiguration({ component: "controller", condition: fine })
   await until(() => verdict(server, "controller") === "Valid", "the verdict")
   t.is(getObjectAt(state(server, "controller"), "metadata")["ownerReferences"], undefined)
-  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/missing")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("Pod metallb-system/missing was not found")).length, 1)
 })
 
 test("a webhook-only controller maintains the object and summarizes other conditions", async (t) => {

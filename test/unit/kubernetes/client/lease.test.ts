@@ -266,11 +266,11 @@ test("invalid options are rejected with a message", (t) => {
     )
     return result.ok ? undefined : result.error
   }
-  t.is(errorOf({ identity: "" }), "leader election: the identity is empty")
-  t.is(errorOf({ name: "" }), "leader election: the Lease needs a namespace and a name")
-  t.is(errorOf({ leaseDurationMs: 10_000 }), "leader election: leaseDuration must exceed renewDeadline")
-  t.is(errorOf({ renewDeadlineMs: 2_000 }), "leader election: renewDeadline must exceed retryPeriod × 1.2")
-  t.is(errorOf({ retryPeriodMs: 0 }), "leader election: retryPeriod must be greater than zero")
+  t.is(errorOf({ identity: "" }), "the leader election identity must not be empty")
+  t.is(errorOf({ name: "" }), "the leader election Lease needs a namespace and a name")
+  t.is(errorOf({ leaseDurationMs: 10_000 }), "the leader election leaseDuration must exceed renewDeadline")
+  t.is(errorOf({ renewDeadlineMs: 2_000 }), "the leader election renewDeadline must exceed retryPeriod × 1.2")
+  t.is(errorOf({ retryPeriodMs: 0 }), "the leader election retryPeriod must be greater than zero")
 })
 
 // It runs in real time, so the simulations of this file must not block its timers.

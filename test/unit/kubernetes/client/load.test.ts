@@ -42,20 +42,20 @@ test.serial("kubeconfig errors name the file and the cause", async (t) => {
   t.is(await errorOf(""), "kubeconfig FILE names no clusters")
   t.is(await errorOf("just text"), "kubeconfig FILE names no clusters")
   const good = kubeconfig("https://10.0.0.1:6443")
-  t.is(await errorOf(good, "there"), 'kubeconfig FILE has no context "there"; it has: here')
+  t.is(await errorOf(good, "there"), 'kubeconfig FILE has no context "there" (available: here)')
   t.is(
     await errorOf(good.replace('"current-context":"here"', '"current-context":""')),
-    "kubeconfig FILE has no current context; choose one of: here",
+    "kubeconfig FILE has no current context (available: here)",
   )
   t.is(
     await errorOf(good.replace('"cluster":"fake"', '"cluster":"other"')),
-    'kubeconfig FILE: context "here" names cluster "other", which does not exist',
+    'kubeconfig FILE has no cluster "other", which context "here" refers to',
   )
   t.is(
     await errorOf(good.replace('"user":"tester"', '"user":"other"')),
-    'kubeconfig FILE: context "here" names user "other", which does not exist',
+    'kubeconfig FILE has no user "other", which context "here" refers to',
   )
-  t.is(await errorOf(kubeconfig("10.0.0.1")), 'kubeconfig FILE: server "10.0.0.1" of cluster "fake" is not a URL')
+  t.is(await errorOf(kubeconfig("10.0.0.1")), 'kubeconfig FILE has an invalid server URL "10.0.0.1" for cluster "fake"')
 })
 
 test.serial("a missing certificate file and a failing credential plugin are reported at once", async (t) => {
@@ -81,7 +81,7 @@ test.serial("without any configuration, the error lists the searched locations",
   const loaded = await loadApiServerClient()
   t.regex(
     loaded.ok ? "" : loaded.error,
-    /^no cluster found: no kubeconfig was given, KUBECONFIG is not set, this process is not in a Pod, .*\.kube\/config does not exist$/,
+    /^No kubeconfig found\. None was given, KUBECONFIG is not set, .*\.kube\/config does not exist, and this process is not in a Pod\.$/,
   )
 })
 

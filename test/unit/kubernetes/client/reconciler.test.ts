@@ -65,9 +65,9 @@ test("failures back off despite new events, and permanent ones for up to five mi
   answer = wrote
   await roundsWithin(400_000)
   t.deepEqual(log.lines, [
-    'warn cannot write the things; trying again {"key":"a","reason":"no"}',
-    'warn cannot write the things; trying again {"key":"a","reason":"never"}',
-    "info the things can be written again {}",
+    'warn failed to write the things, will retry {"key":"a","reason":"no"}',
+    'warn failed to write the things, will retry {"key":"a","reason":"never"}',
+    "info writing the things succeeded again {}",
   ])
   await queue.stop()
 })

@@ -247,5 +247,5 @@ test("reading the own Pod is retried on server errors, and skipped if the Pod do
   const { api: withoutPod } = await client("missing")
   withoutPod.setDesiredServiceStatuses(desired("bgp", "node-2", { "shop/web": ["tor"], "shop/db": ["tor"] }))
   await until(() => custom(server, "ServiceBGPStatus").length === 3, "written without an owner")
-  t.is(log.lines.filter((line) => line.includes("there is no Pod metallb-system/missing")).length, 1)
+  t.is(log.lines.filter((line) => line.includes("Pod metallb-system/missing was not found")).length, 1)
 })

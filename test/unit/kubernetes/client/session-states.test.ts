@@ -121,7 +121,7 @@ test("a missing CRD is logged once, and writes start when it is installed", asyn
     await cluster.value.close()
     await server.close()
   })
-  const warnings = () => log.lines.filter((line) => line.includes("the cluster has no CRD for BGPSessionState"))
+  const warnings = () => log.lines.filter((line) => line.includes("The cluster has no CRD for BGPSessionState"))
   api.setDesiredSessionStates(desired("node-1", { router: down }))
   await until(() => warnings().length > 0, "it is logged")
   await until(() => api.writeCounts().bgpsessionstates.rounds >= 3, "repeated reconciles")

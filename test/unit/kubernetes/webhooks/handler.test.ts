@@ -141,9 +141,13 @@ test("a malformed request gets a 400 with the reason", async (t) => {
   const good = admissionReview("CREATE", object("IPAddressPool", "p", { addresses: ["192.0.2.0/24"] }))
   for (const [what, body, pattern] of [
     ["no JSON", "{", /^the body is not JSON$/],
-    ["no review", "{}", /^the body is not an AdmissionReview of /],
-    ["null", "null", /^the body is not an AdmissionReview of /],
-    ["another version", { ...good, apiVersion: "admission.k8s.io/v2" }, /^the body is not an AdmissionReview of /],
+    ["no review", "{}", /^the request body is not an AdmissionReview with apiVersion /],
+    ["null", "null", /^the request body is not an AdmissionReview with apiVersion /],
+    [
+      "another version",
+      { ...good, apiVersion: "admission.k8s.io/v2" },
+      /^the request body is not an AdmissionReview with apiVersion /,
+    ],
     ["no uid", { ...good, request: {} }, /request.uid/],
   ] as const) {
     const answer = await post(path, body)
@@ -154,8 +158,12 @@ test("a malformed request gets a 400 with the reason", async (t) => {
     t.regex(status.message, pattern, what)
   }
   for (const [what, body, pattern] of [
-    ["no object", admissionReview("CREATE", undefined), /^request.object is not an object$/],
-    ["no old object", admissionReview("DELETE", undefined), /^request.oldObject is not an object$/],
+    ["no object", admissionReview("CREATE", undefined), /^request.object of the AdmissionReview is not an object$/],
+    [
+      "no old object",
+      admissionReview("DELETE", undefined),
+      /^request.oldObject of the AdmissionReview is not an object$/,
+    ],
     ["CONNECT", admissionReview("CONNECT", {}), /^request.operation "CONNECT" is not CREATE, UPDATE or DELETE$/],
     [
       "another kind",

@@ -176,7 +176,7 @@ test("a missing webhook configuration is logged once, and gets the CA when it ap
   const { server, log, rotate, data, bundles } = await start(t, { configured: false })
   const { served } = await rotate()
   await until(() => served.length > 0, "served")
-  const logged = log.lines.filter((line) => line.includes("there is no ValidatingWebhookConfiguration"))
+  const logged = log.lines.filter((line) => line.includes("metallb-webhook-configuration does not exist"))
   t.is(logged.length, 1)
   server.objects.create(configuration)
   await until(() => bundles().length === 3 && bundles().every((bundle) => bundle === data("ca.crt")), "injected")
