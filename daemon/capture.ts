@@ -26,10 +26,7 @@ interface CaptureOptions {
   readonly logLevel: LogLevel
 }
 
-/**
- * Serves `POST /debug/capture?id=TEXT&address=IP`, which returns the frames captured since the last request with this
- * ID.
- */
+/** Serves `POST /debug/capture?id=TEXT&address=IP`, which returns the frames captured since the last request with this ID. */
 export function createPacketCaptureHandler(
   system: ActorSystem,
   { isAllowed, gossip, logLevel }: CaptureOptions,
@@ -54,6 +51,6 @@ export function createPacketCaptureHandler(
       replyTo,
     })
     const reply = await system.ask<FrameCaptureCommand, CapturedFrames>(actor, createRequest, replyTimeoutMs)
-    return reply.ok ? jsonResponse(reply.value) : textResponse("the capture thread timed out", 503)
+    return reply.ok ? jsonResponse(reply.value) : textResponse("the packet capture did not respond in time", 503)
   }
 }

@@ -35,9 +35,7 @@ export interface DaemonContext {
   }
 }
 
-/**
- * The role, description and flags of the controller or the speaker. They are available before the daemon's main code is loaded.
- */
+/** The role, description and flags of the controller or the speaker. They are available before its main code is loaded. */
 export interface DaemonDefinition {
   readonly role: "controller" | "speaker"
   readonly description: string
@@ -61,7 +59,7 @@ export function initializeDaemon(
     return undefined
   }
   const parsed = parseFlags(definitions, args, process.env)
-  if (!parsed.ok) throw new UserError(`${role}: ${parsed.error} (troupe ${role} --help lists the flags)`)
+  if (!parsed.ok) throw new UserError(`${role}: ${parsed.error}. Run troupe ${role} --help to list the flags.`)
   const flags = parsed.value
   const logLevel = flags.text("log-level")
   if (!isLogLevel(logLevel)) {

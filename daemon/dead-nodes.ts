@@ -32,13 +32,13 @@ export function exportDeadNodeMetrics(exporter: MetricsExporter, status: DeadNod
   )
   exporter.counter(
     "troupe_node_deaths_total",
-    "Nodes that were declared dead",
+    "Times that a node was declared dead",
     [],
     toUnlabeledMetricSample(status.deaths),
   )
   exporter.counter(
     "troupe_node_returns_total",
-    "Nodes that were declared dead and recovered",
+    "Times that a node recovered after it was declared dead",
     [],
     toUnlabeledMetricSample(status.returns),
   )

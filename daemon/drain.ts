@@ -44,5 +44,5 @@ const maxListed = 5
 function describeRefusal(stranded: DrainStatus["services"]): string {
   const names = stranded.slice(0, maxListed).map(({ service, protocol }) => `${service} (${protocol})`)
   const more = stranded.length > maxListed ? ` and ${stranded.length - maxListed} more` : ""
-  return `no other node can announce ${names.join(", ")}${more}; use --force to drain anyway`
+  return `no other node can announce ${names.join(", ")}${more}. Use --force to drain anyway.`
 }

@@ -54,7 +54,7 @@ export function loadGossipSecret(
     }
     const reason = [mounted, key].flatMap((attempt) => (attempt.ok ? [] : [attempt.error])).join("; ")
     if (reason !== lastLoggedError)
-      log.warn("waiting for the gossip key; this node announces nothing by layer 2 without it", {
+      log.warn("this node makes no layer 2 announcements until the gossip key is available", {
         op: "gossipKey",
         reason,
       })

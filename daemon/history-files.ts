@@ -57,8 +57,8 @@ export class HistoryFileWriter implements HistoryFiles {
   }
 
   /**
-   * Reads the end of an event history file. It reads at most eight times the size at which files are rotated. A file can outgrow
-   * the rotation size, because it starts with a snapshot of all Services.
+   * Reads the end of a history file, up to eight times the rotation size. A file can exceed the rotation size, because it starts
+   * with a snapshot of all Services.
    */
   async #readTail(file: string): Promise<string> {
     try {
@@ -103,7 +103,7 @@ export class HistoryFileWriter implements HistoryFiles {
         // The first write starts with a newline, because the previous process may have been killed in the middle of a line.
         await fs.appendFile(this.#file, this.#hasWritten ? text : `\n${text}`, { mode: 0o600 })
         this.#hasWritten = true
-        if (this.#isFailing) this.#log.info("the history file can be written again", { file: this.#file })
+        if (this.#isFailing) this.#log.info("writing the event history file works again", { file: this.#file })
         this.#isFailing = false
       } catch (thrown) {
         for (const { count } of batch) this.lost += count
@@ -115,7 +115,7 @@ export class HistoryFileWriter implements HistoryFiles {
   /** Logs a failure to read or write the history file. Of several failures in a row, only the first is logged. */
   #logFailure(op: "read" | "write", thrown: unknown): void {
     if (!this.#isFailing)
-      this.#log.warn(`cannot ${op} the history file; entries are kept in memory`, {
+      this.#log.warn(`cannot ${op} the event history file, so entries are kept only in memory`, {
         file: this.#file,
         error: describeSystemError(thrown),
       })

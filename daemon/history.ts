@@ -122,10 +122,7 @@ function listSubnets(): readonly string[] {
   return [...new Set(prefixes)].slice(0, maxSubnets)
 }
 
-/**
- * Parses the URL parameters of an event history request, or returns an error message. A filter for this node's own name is
- * treated as matching every entry.
- */
+/** Parses the URL parameters of a history request, or returns an error. A filter for this node's name matches all entries. */
 function parseQuery(query: URLSearchParams, self: string): (HistoryQuery & { readonly waitMs: number }) | string {
   const [since, after, wait] = ["since", "after", "wait"].map((name) => query.get(name) ?? undefined)
   if (since !== undefined && !/^\d{1,15}$/.test(since))

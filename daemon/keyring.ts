@@ -7,10 +7,7 @@ import type { ApiClientClock } from "../kubernetes/client/time.ts"
  */
 const useAfterMs = 120_000
 const removeAfterMs = 300_000
-/**
- * The maximum number of gossip keys that are installed at once. It is small, because each invalid packet costs one decryption
- * attempt per key.
- */
+/** The maximum number of installed gossip keys. It is small, because an invalid packet is tried with every key. */
 const maxKeys = 4
 
 type RotationStep = "installed" | "primary" | "complete"
@@ -34,7 +31,7 @@ export class GossipKeyRotation {
     this.#onChange = onChange
   }
 
-  /** Returns true if `key` is the gossip key that the most recent key rotation introduced. */
+  /** Returns true if `key` is the newest gossip key. */
   isTarget(key: Uint8Array): boolean {
     return Buffer.compare(key, this.#target) === 0
   }

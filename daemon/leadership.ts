@@ -78,7 +78,7 @@ export function createControllerLeadership(
           "create and update on leases of coordination.k8s.io in this namespace",
         { op: "leaderElection", reason: access.reason },
       )
-      becomeLeader(on, "this controller is active", {})
+      becomeLeader(on, "this controller is active without leader election", {})
       if (!(await waitForLeaseAccess(cluster, namespace, stopping.signal, log))) return
       log.info("access to the Lease was granted; starting leader election", { op: "leaderElection", identity })
       isStandalone = false
@@ -165,7 +165,11 @@ async function checkLeaseAccess(cluster: ApiServerClient, namespace: string, sig
     const response = await checkLeasePermission(cluster, { namespace, name: leaseName }, signal)
     if (response.ok) return response.value
     if (signal.aborted) return { isAllowed: false, reason: "stopped" } as const
-    if (!hasLogged) log.warn("cannot check access to the Lease", { op: "leaderElection", reason: response.error })
+    if (!hasLogged)
+      log.warn("cannot check whether RBAC allows access to the leader election Lease", {
+        op: "leaderElection",
+        reason: response.error,
+      })
     await sleep(systemClock, accessRetryMs, signal)
   }
 }
@@ -196,6 +200,6 @@ const deriveTimings = (leaseDurationMs: number) => ({
 function parseLeaseDurationMs(text: string): number {
   const ms = parseDurationMs(text)
   if (ms === undefined || ms < 1_000 || ms > 3_600_000)
-    throw new UserError(`--leader-elect-lease-duration: ${JSON.stringify(text)} is not a duration between 1s and 1h`)
+    throw new UserError(`--leader-elect-lease-duration must be between 1s and 1h, got ${JSON.stringify(text)}`)
   return ms
 }

@@ -31,10 +31,7 @@ const isProbeName = (name: string): name is ProbeName => probeNames.some((known)
 
 type Outcome = "answered" | "late" | "malformed" | "too-many" | "unknown-service"
 
-/**
- * Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. Probes send packets, so all clients share one rate
- * limit.
- */
+/** Serves `POST /debug/probe?service=NAMESPACE/NAME&probes=PROBE,PROBE`. All clients share one rate limit. */
 export class DiagnosticProbeHandler {
   readonly #runProbes: RunProbes
   readonly #nowMs: () => number
@@ -61,7 +58,7 @@ export class DiagnosticProbeHandler {
       )
     }
     if (!this.#admitted.tryAdd(this.#nowMs(), maxPerSecond)) {
-      return this.#refuse("too-many", 429, `this speaker accepts ${maxPerSecond} probe requests a second; try again`)
+      return this.#refuse("too-many", 429, `this speaker accepts at most ${maxPerSecond} probe requests per second`)
     }
     const targets: ProbeRequestOptions = omitUndefined({
       leader: query.get("leader") ?? undefined,
@@ -71,7 +68,7 @@ export class DiagnosticProbeHandler {
     const probed = await this.#runProbes(service, requested.filter(isProbeName), targets)
     if (probed === undefined) return this.#refuse("late", 503, "the speaker did not answer in time")
     if (probed.kind === "unknown-service") {
-      return this.#refuse("unknown-service", 404, `this speaker announces no Service ${service}`)
+      return this.#refuse("unknown-service", 404, `this speaker does not announce the Service ${service}`)
     }
     this.#count("answered")
     return jsonResponse(probed.observations)

@@ -133,9 +133,7 @@ function runAfterStartup(action: () => void): void {
   }, startCheckMs).unref()
 }
 
-/**
- * Restricts an HTTP handler to local clients, including port forwarding, because its responses reveal Services, pools and peers.
- */
+/** Restricts a handler to local clients, including port forwarding, because its responses reveal Services, pools and peers. */
 const restrictToLocalClients =
   (handler: HttpHandler): HttpHandler =>
   (request) =>

@@ -11,10 +11,7 @@ export interface ShutdownCause {
 /** How long a shutdown may take before a repeated signal ends the process at once. */
 const shutdownTimeoutMs = 15_000
 
-/**
- * Resolves on the first termination signal. Further signals are ignored for 15 s, so that they do not interrupt a graceful
- * shutdown.
- */
+/** Resolves on the first termination signal. Further signals are ignored for 15 s, to protect the graceful shutdown. */
 export function waitForShutdownSignal(log: Log, flags: Pick<FlagValues, "boolean">): Promise<ShutdownCause> {
   return new Promise((resolve) => {
     let firstMs: number | undefined

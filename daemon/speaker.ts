@@ -172,9 +172,8 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         const isWaitingForSessions = frrReadiness?.isReady() === false
         const current = isSynced && isConfigured && !isWaitingForSessions ? undefined : await queryStatus()
         if (!isSynced) return "waiting for the initial sync with the API server"
-        // Staying unready halts a rolling update. That keeps the old speakers running, which still have the last valid
-        // configuration.
-        if (!isConfigured) return "the configuration is invalid, and this speaker has no earlier valid one"
+        // Staying unready halts a rolling update, so the old speakers keep running with the last valid configuration.
+        if (!isConfigured) return "the configuration is invalid, and this speaker has never loaded a valid one"
         if (isWaitingForSessions && current === undefined) return "the state of the BGP sessions is not known yet"
         return secret?.getWaitReason() ?? (current && frrReadiness?.getWaitReason(current.sessions))
       },
@@ -219,7 +218,7 @@ export async function runSpeaker(context: DaemonContext): Promise<number> {
         createDrainStatusHandler(queryDrainStatus),
         ({ path }) =>
           context.simulation && path === "/debug/probe"
-            ? textResponse("a simulated network cannot be probed", 501)
+            ? textResponse("network probes are not available in a simulated lab", 501)
             : undefined,
         probeEndpoint.handler,
         history.handler,

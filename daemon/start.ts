@@ -9,9 +9,7 @@ export interface DaemonProgram extends DaemonDefinition {
   readonly run: (context: DaemonContext) => Promise<number>
 }
 
-/**
- * Runs the controller or the speaker, and then exits the process. The health port is opened before most of the code is loaded.
- */
+/** Runs the controller or the speaker, and then exits the process. The health port opens before most code is loaded. */
 export async function startDaemon(program: DaemonProgram, args: readonly string[]): Promise<never> {
   try {
     // Exit without waiting for open handles to close, because the Pod's termination grace period is short.

@@ -29,8 +29,9 @@ export interface LabOptions {
  * @throws {UserError} if an option is invalid or a prerequisite is missing.
  */
 export async function runLabCommand(options: LabOptions): Promise<number> {
-  if (!isLabName(options.name)) throw new UserError(`--name ${options.name}: use lowercase letters, digits and dashes`)
-  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes takes a number from 1 to 9")
+  if (!isLabName(options.name))
+    throw new UserError(`Invalid --name "${options.name}". Use lowercase letters, digits and dashes.`)
+  if (!(options.nodes >= 1 && options.nodes <= 9)) throw new UserError("--nodes must be a number from 1 to 9.")
   if (options.script !== undefined && options.script !== "demo") {
     throw new UserError(`Unknown script "${options.script}". Available: demo.`)
   }
@@ -87,10 +88,12 @@ async function prepareNetwork({ network, bgp }: LabOptions): Promise<string | un
     network === "simulated"
       ? ({ kind: "unavailable", advice: "omit --network simulated" } as const)
       : await detectNetworkNamespaceAccess()
-  if (bgp === "frr" && access.kind !== "direct") throw new UserError("--bgp frr needs root and a real network.")
+  if (bgp === "frr" && access.kind !== "direct")
+    throw new UserError("--bgp frr needs root privileges and cannot use a simulated network.")
   if (access.kind === "user-namespace") restartInUserNamespace()
   if (access.kind !== "unavailable") return undefined
-  if (network === "real") throw new UserError(`Cannot create network namespaces. For real packets, ${access.advice}.`)
+  if (network === "real")
+    throw new UserError(`Cannot create network namespaces. To use a real network, ${access.advice}.`)
   return access.advice
 }
 

@@ -31,7 +31,7 @@ export function createDemoStepRunner(report: (line: string) => void): DemoStepRu
  */
 export async function runLabDemo(lab: Lab, report: (line: string) => void): Promise<void> {
   const step = createDemoStepRunner(report)
-  await step(lab.hasRouter ? "pools, advertisements and the BGP peer" : "a pool and its advertisement", async () => {
+  await step(lab.hasRouter ? "create the layer 2 and BGP pools" : "create a layer 2 pool", async () => {
     await actions.applyLabPoolsAndPeer(lab)
     return "applied"
   })
@@ -48,7 +48,8 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
 
   const killed = performance.now()
   await step(`kill -9 the speaker on ${leader}`, async () => {
-    if (!(await lab.processes.kill(leader))) throw new UserError(`the speaker on ${leader} was not running`)
+    if (!(await lab.processes.kill(leader)))
+      throw new UserError(`cannot kill the speaker on ${leader} because it is not running`)
     return "dead"
   })
   const successor = await step("the successor answers ARP", () =>
@@ -56,7 +57,7 @@ export async function runLabDemo(lab: Lab, report: (line: string) => void): Prom
   )
   const elapsedSeconds = ((performance.now() - killed) / 1000).toFixed(2)
   report(`           address ${web.ipv4} moved from ${leader} to ${successor} in ${elapsedSeconds} s`)
-  await step("and NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
+  await step("the successor answers NDP", () => actions.waitForArpReply(lab, web.ipv6, { not: leader }))
   await runRequestSteps(lab, step, web, " again")
   if (router !== undefined) await runRequestSteps(lab, step, router.shop, ": its routes are kept")
 
@@ -94,10 +95,7 @@ async function runRequestSteps(
     await step(`${verb} ${ip} from the client${description}`, () => actions.waitForHttpResponse(lab, ip))
 }
 
-/**
- * Runs the BGP part of the demo. The log of the BIRD router must show that graceful restart keeps the routes through each
- * crash.
- */
+/** Runs the BGP part of the demo. The router's log must show that graceful restart keeps the routes through each crash. */
 async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   const names = lab.layout.nodes.map(({ name }) => name)
   const shop = await runServiceCreationDemoStep(step, lab, actions.createDualStackLabService, "shop", "routed")
@@ -105,7 +103,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   for (const prefix of prefixes)
     await step(`the router has ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
   for (const prefix of prefixes) {
-    await step(`its kernel spreads ${prefix} over`, () => actions.waitForEcmpRoute(lab, prefix, names))
+    await step(`the router's kernel has an ECMP route to ${prefix}`, () => actions.waitForEcmpRoute(lab, prefix, names))
   }
   await runRequestSteps(lab, step, shop, ", by the router's routes")
 
@@ -113,7 +111,8 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
   const waitForGracefulRestarts = (restarts: number): Promise<string> =>
     pollUntil("the router to see the session restart gracefully", 30_000, async () => {
       const observed = readEvents()
-      if (observed.changes.length > 0) throw new UserError(`the router's log: ${observed.changes.join("; ")}`)
+      if (observed.changes.length > 0)
+        throw new UserError(`the router logged unexpected route changes: ${observed.changes.join("; ")}`)
       return (
         observed.restarts >= restarts &&
         `${observed.restarts} graceful restart${restarts === 1 ? "" : "s"}, 0 route changes`
@@ -127,7 +126,7 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
     ["the BGP supervisor", "/speaker/bgp"],
   ] as const
   for (const [at, [description, path]] of victims.slice(1 - restartsPerCrash).entries()) {
-    await step(`${description} on ${victim} dies; BIRD's log`, async () => {
+    await step(`routes survive a crash of ${description} on ${victim}`, async () => {
       await killActor(getLabDebugSocketPath(lab.layout, victim), path)
       return waitForGracefulRestarts((at + 1) * restartsPerCrash)
     })
@@ -139,10 +138,10 @@ async function runBgpSteps(lab: Lab, step: DemoStepRunner, victim: string) {
      * control, to prove that BIRD's log does show route changes.
      */
     async end(): Promise<void> {
-      await step("BIRD's log after all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
+      await step("the router kept its routes through all crashes", () => waitForGracefulRestarts(3 * restartsPerCrash))
       for (const prefix of prefixes)
-        await step(`the router still reaches ${prefix} via`, () => actions.waitForBgpRoute(lab, prefix, names))
-      await step("Service shop is deleted; BIRD's log", async () => {
+        await step(`the router still has next hops for ${prefix}`, () => actions.waitForBgpRoute(lab, prefix, names))
+      await step("deleting Service shop withdraws its routes", async () => {
         await lab.kube.remove(buildLabServiceManifest("shop"))
         return pollUntil("the router to drop the routes", 30_000, async () => {
           const removed = readEvents().changes.filter((change) => change.includes("> removed "))

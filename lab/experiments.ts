@@ -16,7 +16,7 @@ export function createFaultInjector(lab: Lab): FaultInjector {
 
   async function change({ target, node, isBroken }: InjectableFault): Promise<void> {
     const host = nodes.find(({ name }) => name === node)
-    if (host === undefined) throw new UserError(`there is no node ${node} in this lab`)
+    if (host === undefined) throw new UserError(`This lab has no node named ${node}.`)
     if (target === "speaker") {
       if (isBroken) await lab.processes.kill(node)
       else lab.startSpeaker(node)
@@ -58,16 +58,16 @@ export function createFaultInjector(lab: Lab): FaultInjector {
       await change(wanted)
       const done = descriptions[target](node, isBroken)
       if (!isBroken) return done
-      if (target === "gossip") return `${done}; the node should keep announcing its addresses`
-      if (ip === undefined) return `${done}; the node announced no layer 2 address`
+      if (target === "gossip") return `${done}. The node should keep announcing its addresses.`
+      if (ip === undefined) return `${done}. The node had no layer 2 address to fail over.`
       const to = await waitForArpReply(lab, ip, { not: node, limitMs: failoverTimeoutMs })
-      return `${done}; a client reached ${ip} again after ${Math.round(performance.now() - startMs)} ms; ${to} now answers for it`
+      return `${done}. Fail-over of ${ip} to ${to} took ${Math.round(performance.now() - startMs)} ms.`
     },
   }
 }
 
 const descriptions: Readonly<Record<InjectableFault["target"], (node: string, isBroken: boolean) => string>> = {
-  speaker: (node, isBroken) => `the speaker on ${node} ${isBroken ? "was killed" : "starts again"}`,
-  link: (node, isBroken) => `the link of ${node} ${isBroken ? "was cut" : "is up again"}`,
-  gossip: (node, isBroken) => `gossip with ${node} ${isBroken ? "was cut" : "works again"}`,
+  speaker: (node, isBroken) => `The speaker on ${node} ${isBroken ? "was killed" : "is restarting"}`,
+  link: (node, isBroken) => `The link of ${node} ${isBroken ? "was cut" : "is up again"}`,
+  gossip: (node, isBroken) => `Gossip with ${node} ${isBroken ? "was cut" : "works again"}`,
 }

@@ -50,10 +50,7 @@ export async function prepareFrrDaemonCommands(
   ]
 }
 
-/**
- * Returns the command for FRR's reloader script, which loads `frr.conf` from `sharedDirectory` into the FRR in
- * `frrDirectory`.
- */
+/** Returns the command for FRR's reloader, which loads `frr.conf` from `sharedDirectory` into the FRR in `frrDirectory`. */
 export const buildFrrReloaderCommand = (
   sharedDirectory: string,
   frrDirectory: string,

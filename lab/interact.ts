@@ -68,7 +68,7 @@ async function printChanges(lab: Lab, stopped: AbortSignal): Promise<void> {
 }
 
 const keyHelp = [
-  "k r  Kill the speaker that announces Service web (k). Restart killed ones (r).",
+  "k r  Kill the speaker that announces Service web (k). Restart speakers (r).",
   "a    Crash a random actor. Its supervisor restarts it.",
   "s d  Add a Service. Delete the last added Service.",
 ]
@@ -109,7 +109,7 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
         const socket = getLabDebugSocketPath(lab.layout, node.name)
         const path = pick(listActorPaths((await fetchActorTree(socket)).tree)) ?? "/speaker"
         await killActor(socket, path)
-        return `killed the actor ${path} on ${node.name}: its supervisor starts it again`
+        return `Crashed the actor ${path} on ${node.name}. It restarts automatically.`
       },
     },
     s: {
@@ -117,14 +117,14 @@ function defineKeys(lab: Lab, added: string[]): Readonly<Record<string, Keyboard
       async act() {
         const name = `extra-${added.length + 1}`
         added.push(name)
-        return `Service ${name} has ${await actions.createLabService(lab, name)}`
+        return `Service ${name} got the address ${await actions.createLabService(lab, name)}`
       },
     },
     d: {
       label: "delete",
       async act() {
         const name = added.pop()
-        if (name === undefined) return "no Service was added with s"
+        if (name === undefined) return "There is no added Service to delete. Press s to add one."
         await lab.kube.remove(buildLabServiceManifest(name))
         return `deleted Service ${name}`
       },

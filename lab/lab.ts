@@ -57,14 +57,14 @@ interface StartOptions {
  */
 export async function startLab(
   layout: LabLayout,
-  on: LabProgressReporter,
+  progress: LabProgressReporter,
   { speakerFlags = [], bgp = "native", isSimulated = false }: StartOptions = {},
 ): Promise<Lab> {
   await lockLab(layout)
   const undo: (() => Promise<void> | void)[] = [() => cleanUpAndUnlockLab(layout)]
   const stop = createCleanupFunction(undo)
   try {
-    on.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
+    progress.report(`Starting a lab with ${layout.nodes.length} node${layout.nodes.length === 1 ? "" : "s"} …`)
     const simulation = isSimulated ? await startSimulation(layout) : undefined
     undo.push(() => simulation?.network.stop())
     const network = simulation?.network ?? (await startNetnsLabNetwork(layout))
@@ -88,9 +88,8 @@ export async function startLab(
 
     let lastStatusWrite = Promise.resolve()
     const processes: ProcessSupervisor = createProcessSupervisor(layout.directory, {
-      exited: (name, exitStatus) => on.report(`${name} exited (${exitStatus}) and is being restarted`),
-      // Write the speaker Pod's status as a kubelet would, one write at a time. Errors are ignored: they occur only during
-      // shutdown.
+      exited: (name, exitStatus) => progress.report(`${name} exited (${exitStatus}) and is being restarted`),
+      // Write the speaker Pod's status as a kubelet would, one write at a time. Writes fail only during shutdown.
       changed: (name, isRunning) => {
         const host = layout.nodes.find((node) => node.name === name)
         if (host === undefined) return
@@ -122,9 +121,7 @@ export async function startLab(
   }
 }
 
-/**
- * Creates the lab's simulated network. The speaker's code is imported here, because only a simulation runs it in this process.
- */
+/** Creates the lab's simulated network. The speaker's code is imported here, because only a simulation needs it. */
 async function startSimulation(layout: LabLayout) {
   const { SimulatedNetwork } = await import("./simulated/network.ts")
   const { startSimulatedSpeaker } = await import("./simulated/speaker.ts")

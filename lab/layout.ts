@@ -63,7 +63,7 @@ export function createLabLayout(name: string, nodes: number): LabLayout {
   return {
     name,
     directory: getLabDirectory(name),
-    // Every host needs an address in this layout, but the switch's address is never assigned to an interface.
+    // The switch gets an address like every `LabHost`, but that address is never assigned to an interface.
     switch: host("switch", 254),
     client: host("client", 100),
     router: host("router", 1),

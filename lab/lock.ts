@@ -17,13 +17,12 @@ import { describeSystemError } from "../common/output.ts"
  * @throws {UserError} naming the missing program or capability.
  */
 export async function checkLabPrerequisites(): Promise<void> {
-  if (process.platform !== "linux")
-    throw new UserError("the lab needs Linux: it builds its hosts from network namespaces")
+  if (process.platform !== "linux") throw new UserError("The lab needs Linux, because it uses network namespaces.")
   for (const [program, debianPackage] of Object.entries({ ip: "iproute2", curl: "curl" }))
     if (!(await isProgramInstalled(program)))
-      throw new UserError(`the lab needs the program ${program} (install ${debianPackage})`)
+      throw new UserError(`The lab needs the program ${program}. Install the package ${debianPackage}.`)
   const missing = listMissingCapabilities()
-  if (missing.length > 0) throw new UserError(`the lab needs ${missing.join(", ")}: run it as root`)
+  if (missing.length > 0) throw new UserError(`The lab needs ${missing.join(", ")}. Run it as root.`)
 }
 
 /** Lists the capabilities that network namespaces need and this process lacks. Linux only. */
@@ -51,9 +50,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
     )
   const owner = readLabProcessId(lab.name)
   if (owner !== undefined) {
-    throw new UserError(
-      `a lab named ${lab.name} is already running (process ${owner}); stop it, or choose another name with --name`,
-    )
+    throw new UserError(`The lab ${lab.name} is already running (process ${owner}). Stop it, or choose another --name.`)
   }
   await cleanUpAndUnlockLab(lab)
   try {
@@ -61,7 +58,7 @@ export async function lockLab(lab: LabLayout): Promise<void> {
     fs.writeFileSync(`${lab.directory}/pid`, `${process.pid} ${readProcessStartTicks(process.pid)}\n`, { flag: "wx" })
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
-    if (code === "EEXIST") throw new UserError(`another lab named ${lab.name} is just starting`)
+    if (code === "EEXIST") throw new UserError(`The lab ${lab.name} is already starting.`)
     throw new UserError(`cannot create the directory ${lab.directory}: ${code}`)
   }
 }

@@ -12,9 +12,7 @@ interface ServiceReachability {
   readonly name: string
   /** One address of the Service. A dual-stack Service has one entry for each address. */
   readonly ip: string | undefined
-  /**
-   * The node whose MAC address the lab's client has cached for this Service address. Undefined unless it is a layer 2 address.
-   */
+  /** The node whose MAC address the lab's client has cached for this address. Set only for layer 2 addresses. */
   readonly arp: string | undefined
   /** The body of the HTTP response that the client got from the address, or the error message. */
   readonly answer: string | undefined

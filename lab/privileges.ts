@@ -18,10 +18,7 @@ const userNamespaceFlags = ["--map-root-user", "--mount"]
 const mountNetnsDirectory =
   "if mkdir -p /run/netns 2>/dev/null; then mount -n -t tmpfs lab /run/netns; else mount -n -t tmpfs lab /run; fi"
 
-/**
- * A shell script that tests each kernel feature that the lab needs. The namespace and links that it creates vanish when it
- * exits.
- */
+/** A shell script that tests the kernel features that the lab needs. It leaves no namespace or link behind. */
 const trial = `${mountNetnsDirectory}
 unshare --net ip netns add trial
 ip netns exec trial sh -ec 'ip link add type bridge; ip link add type veth; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'`
@@ -45,7 +42,7 @@ export async function detectNetworkNamespaceAccess(): Promise<NetworkNamespaceAc
   if (listMissingCapabilities().length === 0 && (await succeeds(["--mount"]))) return { kind: "direct" }
   if (await succeeds(userNamespaceFlags)) return { kind: "user-namespace" }
   const advice =
-    process.getuid?.() === 0 ? "run outside a container or with --privileged" : "use sudo or allow user namespaces"
+    process.getuid?.() === 0 ? "run on the host or in a privileged container" : "use sudo or allow user namespaces"
   return { kind: "unavailable", advice }
 }
 

@@ -28,7 +28,7 @@ export interface RunningProgram {
   kill(signal: NodeJS.Signals): void
 }
 
-/** Returns the command line that runs `troupe` with this Node. */
+/** Returns the command that runs `troupe` with the Node.js binary of this process. */
 export const buildTroupeCommand = (...args: readonly string[]): Pick<SupervisedProgram, "command" | "args"> => ({
   command: process.execPath,
   args: [main, ...args],
@@ -55,13 +55,10 @@ interface Entry {
   startedMs: number
 }
 
-/**
- * Supervises the lab's programs. Their output goes to `<directory>/<name>.log`. Their standard input closes if the lab
- * dies.
- */
+/** Supervises the lab's programs. Their output goes to `<directory>/<name>.log`, and their stdin closes if the lab dies. */
 export function createProcessSupervisor(
   directory: string,
-  on: {
+  callbacks: {
     exited(name: string, exitStatus: string): void
     /** Called at every start and exit. */
     changed?(name: string, isRunning: boolean): void
@@ -77,13 +74,13 @@ export function createProcessSupervisor(
     // Write a PID file. If this lab is killed, the next lab with the same name uses the file to kill leftover processes.
     if (child.pid !== undefined) fs.writeFileSync(`${directory}/${program.name}.pid`, `${child.pid}\n`)
     entry.startedMs = performance.now()
-    on.changed?.(program.name, true)
+    callbacks.changed?.(program.name, true)
     const ended = (exitStatus: string) => {
       if (entry.child !== child) return
       entry.child = undefined
-      on.changed?.(program.name, false)
+      callbacks.changed?.(program.name, false)
       if (!entry.shouldRun) return
-      on.exited(program.name, exitStatus)
+      callbacks.exited(program.name, exitStatus)
       // Delay the restart after an early exit, to avoid a hot loop.
       const delayMs = performance.now() - entry.startedMs > 5_000 ? 0 : 1_000
       setTimeout(() => {

@@ -14,10 +14,7 @@ const getControlSocketPath = (lab: LabLayout): string => `${lab.directory}/bird.
 
 export const getRouterLogPath = (lab: LabLayout): string => `${lab.directory}/bird.log`
 
-/**
- * Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs` enables BFD at that
- * interval.
- */
+/** Configures BIRD as a top-of-rack router with ECMP and one eBGP neighbor per node. `bfdMs`, if set, is the BFD interval. */
 export function prepareBirdRouterCommand(lab: LabLayout, bfdMs?: number): SupervisedProgram {
   const file = `${lab.directory}/bird.conf`
   fs.writeFileSync(file, renderBirdConfig(lab, bfdMs))

@@ -40,7 +40,8 @@ export async function isProgramInstalled(program: string): Promise<boolean> {
  */
 export async function runIpBatch(namespace: string, commands: readonly string[]): Promise<void> {
   const result = await runProgram("ip", ["-n", namespace, "-batch", "-"], { input: `${commands.join("\n")}\n` })
-  if (result.code !== 0) throw new UserError(`the network of the lab cannot be built: ${getFirstLine(result.error)}`)
+  if (result.code !== 0)
+    throw new UserError(`cannot set up the network namespace ${namespace}: ${getFirstLine(result.error)}`)
 }
 
 /** Sends SIGKILL to a process, unless it has already exited. */

@@ -3,9 +3,8 @@ import type { ActorEnvironment } from "./environment.ts"
 import type { Result } from "../common/result.ts"
 
 /**
- * The behavior of an actor: three functions over its own state. `receive` returns the next state; while a promise it
- * returned is pending, no other message of this actor is handled. A throw or rejection is a crash: the actor stops, and
- * its parent's supervision decides what follows. A restarted actor begins from `start`.
+ * The behavior of an actor. `start` creates its state, and `receive` handles one message at a time and returns the next state. If
+ * either throws or rejects, the actor crashes, and its supervisor decides whether to restart it from `start`.
  */
 export interface Actor<Config, State, Message> {
   /** The actor's type as shown in logs and in the actor tree, such as `pool` or `bgp-session`. */
@@ -23,10 +22,7 @@ export interface SupervisionPolicy {
   readonly strategy: "one_for_one" | "one_for_all" | "rest_for_one"
   /** The restart limit. The supervisor itself crashes if there are more restarts than this within the window. */
   readonly intensity: { readonly restarts: number; readonly withinMs: number }
-  /**
-   * The exponential backoff of restarts. The delay doubles from `minMs` up to `maxMs`, and varies randomly by the fraction
-   * `jitter`.
-   */
+  /** The restart delay doubles from `minMs` up to `maxMs`, and varies randomly by the fraction `jitter`. */
   readonly backoff: { readonly minMs: number; readonly maxMs: number; readonly jitter: number }
 }
 
@@ -62,9 +58,7 @@ export interface ThreadActorSpec<Message, ParentMessage = never> {
   readonly entry: ThreadEntryPoint<Message>
   readonly restart?: ActorRestartPolicy
   readonly shutdownMs?: number
-  /**
-   * The check for a hung worker. The worker is pinged every `everyMs` and terminated after `silentMs` without a reply.
-   */
+  /** Detects a hung worker. The worker is pinged every `everyMs`, and terminated after `silentMs` without a reply. */
   readonly liveness?: { readonly everyMs: number; readonly silentMs: number }
   readonly started?: (child: ActorRef<Message>) => ParentMessage
 }
@@ -83,10 +77,7 @@ export type ThreadEntryPoint<Message> =
 export type ActorExit = {
   readonly path: string
   readonly uid: number
-  /**
-   * Why the actor ended. `normal`: it stopped itself, or its parent stopped it. `crash`: see `error`. `gone`: it did
-   * not exist.
-   */
+  /** `normal` if the actor stopped itself or its parent stopped it, `crash` if it failed, and `gone` if it did not exist. */
   readonly reason: "normal" | "crash" | "gone"
   readonly error?: string
 }

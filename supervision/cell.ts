@@ -34,10 +34,8 @@ type Watcher = (exit: ActorExit) => void
 const maxMessagesPerRun = 32
 
 /**
- * One incarnation of an actor. nact provides its name and position in the tree. This class implements the lifecycle:
- * waiting → starting → running → stopping → dead.
- *
- * A crash always stops the actor. Stopping waits for the current handler, stops the children, then calls `stop`.
+ * One run of an actor, from its start to its exit. Its phases are waiting → starting → running → stopping → dead. To stop, also
+ * after a crash, it waits for the current message handler, stops its children, and then calls the actor's `stop` function.
  */
 export class ActorInstance extends NactActor implements RunnableTask {
   readonly kernel: ActorRuntime
@@ -157,7 +155,7 @@ export class ActorInstance extends NactActor implements RunnableTask {
     if (!this.#isInFlight) return this.#unwind()
     if (before === "starting") this.abortStart()
     this.#cancelTimeout = this.kernel.environment.timers.after(this.spec.shutdownMs, () => {
-      this.kernel.log.warn("actor did not finish its message in time", { actor: this.location })
+      this.kernel.log.warn("a stopping actor timed out while handling its last message", { actor: this.location })
       this.#isInFlight = false
       this.#unwind()
     })

@@ -22,7 +22,7 @@ export interface DesiredStateUpdate<Header, Key, Value> {
   /** The version of the desired state that the recipient must have to apply this update. Absent if the update is a full copy. */
   readonly baseVersion?: number
   readonly version: number
-  /** The settings that belong to the whole desired state, and not to one key. Absent if they are the same as in `baseVersion`. */
+  /** The settings that apply to all keys. Absent if they have not changed since `baseVersion`. */
   readonly header?: Header
   /** The new value of each changed key. An undefined value deletes the key. */
   readonly entries: ReadonlyMap<Key, Value | undefined>
@@ -62,9 +62,7 @@ export class DesiredState<Header, Key, Value> {
     return this.#entries
   }
 
-  /**
-   * The settings that belong to the whole desired state, and not to one key. Undefined before the first `commit` or `restore`.
-   */
+  /** The settings that apply to all keys. Undefined before the first `commit` or `restore`. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -139,7 +137,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     return this.#entries
   }
 
-  /** The settings that belong to the whole desired state, and not to one key. Undefined until the first full update arrives. */
+  /** The settings that apply to all keys. Undefined until the first full update arrives. */
   get header(): Header | undefined {
     return this.#header
   }
@@ -157,8 +155,7 @@ export class DesiredStateReplica<Header, Key, Value> {
     const isFull = baseVersion === undefined
     const isVersionCheck = baseVersion === version
     if (!isFull && (owner.uid !== this.#ownerUid || baseVersion !== this.#version)) {
-      // After a missed update, request the full state only once. If that request is lost, the next periodic version check repeats
-      // it.
+      // After a missed update, request the full state only once. If that request is lost, the next version check repeats it.
       if (!this.#isResyncing || isVersionCheck) context.send(owner, { kind: "resync", topic })
       this.#isResyncing = true
       return undefined

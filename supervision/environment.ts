@@ -29,7 +29,6 @@ export interface ActorEnvironment {
 /** Cancels a timer, watch or subscription. */
 export type CancelFunction = () => void
 
-/** The source of the current time. */
 interface Clock {
   /** Returns monotonic time in fractional milliseconds, from an arbitrary origin. */
   monotonicMs(): number
@@ -37,7 +36,6 @@ interface Clock {
   wallMs(): number
 }
 
-/** One-shot timers. */
 interface Timers {
   /**
    * Calls `run` after the delay. `run` may return `"settled"` to declare that it started no asynchronous work. Threads that use
@@ -361,9 +359,7 @@ export interface HostNetworkReader {
   neighbors(limit: number): Outcome<readonly NeighborTableEntry[]>
   /** Lists IPv4 unicast routes of all tables. */
   listRoutes(limit: number): Outcome<readonly HostRoutingTableEntry[]>
-  /**
-   * Returns whether a packet from `from` passes the kernel's reverse path filter on this interface. `to` must be a local address.
-   */
+  /** Returns true if a packet from `from` to the local address `to` passes the interface's reverse path filter (rp_filter). */
   accepts(from: string, to: string, interfaceIndex: number): Outcome<boolean>
   /** Looks up the route to an address, like `ip route get`. Fails for a local address. */
   reach(address: string, vrf?: string): ReturnType<KernelRoutingApi["reach"]>

@@ -67,7 +67,7 @@ export class ChildSupervisor {
     const path = `${location}/${spec.id}`
     if (spec.id === "") throw new Error(`cannot start a child actor of ${location} with an empty ID`)
     if (this.#onStopped !== undefined || this.#owner.phase === "dead")
-      throw new Error(`${path} cannot start: its parent is stopping`)
+      throw new Error(`actor ${path} cannot start because its parent is stopping`)
     if (this.#children.has(spec.id) || kernel.isTaken(path)) throw new Error(`actor ${path} already exists`)
     const cell = this.#create(spec)
     cell.predecessor = this.#leavingById.get(spec.id)
@@ -204,7 +204,7 @@ export class ChildSupervisor {
     this.#delays.add(cancel)
   }
 
-  /** Restarts the children in `plan`. The restart is queued, so that it is skipped if the supervisor was asked to stop first. */
+  /** Queues the restart of the children in `plan`. The restart is skipped if the supervisor begins to stop in the meantime. */
   #launch(plan: RestartPlan): void {
     this.#defer(() => {
       if (this.#onStopped !== undefined || this.#owner.phase === "stopping") return
@@ -280,9 +280,7 @@ export class ChildSupervisor {
   }
 }
 
-/**
- * Returns `cell` if that actor has not exited. Otherwise returns the latest earlier actor at the same path that has not exited.
- */
+/** Returns the first actor that has not exited, searching `cell` and then the earlier actors at the same path. */
 function findLivePredecessor(cell: ActorInstance | undefined): ActorInstance | undefined {
   while (cell?.phase === "dead") cell = cell.predecessor
   return cell

@@ -196,7 +196,13 @@ export class ActorRuntime {
         resolve(outcome)
       }
       const fail = (exit: ActorExit) => settle(err({ kind: "exit", exit }))
-      const abandon = () => fail({ path: to.path, uid: to.uid, reason: "gone", error: "the requesting actor stopped" })
+      const abandon = () =>
+        fail({
+          path: to.path,
+          uid: to.uid,
+          reason: "gone",
+          error: "the actor that sent the request stopped before the reply arrived",
+        })
       this.#asks.set(uid, (reply) => settle(ok(reply as R)))
       pending.add(abandon)
       const cancelWatch = this.watch(to, fail, true)

@@ -20,9 +20,7 @@ class Sealed {
   }
 }
 
-/**
- * An actor's mailbox. It has one queue for urgent messages and one for ordinary messages. Each holds at most `capacity` messages.
- */
+/** An actor's mailbox, with one queue for urgent messages and one for ordinary ones. Each holds up to `capacity` messages. */
 export class Mailbox {
   readonly capacity: number
   refused = 0
@@ -60,10 +58,7 @@ export class Mailbox {
     this.#ordinary.push(new Sealed(letter))
   }
 
-  /**
-   * Dequeues the next message. Returns `cancelledMessageMarker` if that message came from a timer or watch that was since
-   * cancelled.
-   */
+  /** Dequeues the next message. Returns `cancelledMessageMarker` if its timer or watch has been canceled. */
   take(): unknown {
     const lane = this.#urgent !== undefined && this.#urgent.length > 0 ? this.#urgent : this.#ordinary
     const item = lane.shift()
@@ -84,10 +79,7 @@ export class Mailbox {
     }
   }
 
-  /**
-   * Drops the oldest message that an actor sent. Timer and exit notifications are never dropped; they move to the back of the
-   * queue.
-   */
+  /** Drops the oldest message. Runtime notifications, such as timer events, are moved to the back of the queue instead. */
   #dropOldestMessage(lane: Fifo<unknown>): { readonly dropped: unknown } | undefined {
     for (let count = lane.length; count > 0; count--) {
       const item = lane.shift()

@@ -6,7 +6,7 @@ import type { ActorRuntime } from "./kernel.ts"
 import type { ActorRef } from "./reference.ts"
 
 declare module "nact" {
-  /** An `ActorRef` with the system name that nact needs to resolve it. */
+  /** An `ActorRef` in the format of the nact library, which also needs the name of the actor system. */
   interface Ref<T> extends ActorRef<T> {
     readonly system: { readonly name: string }
   }
@@ -102,17 +102,14 @@ export class NactLibraryAdapter {
     )
   }
 
-  /**
-   * Returns a proxy through which the nact actor library can send to a recipient that is not a local actor. The recipient may be
-   * in another thread, may have exited, or may be a caller that waits for a reply.
-   */
+  /** Returns a stand-in through which nact sends to an actor in another thread, an exited actor, or a caller awaiting a reply. */
   #createProxy(to: ActorRef<unknown>): Target {
     return {
       dispatch: (message) => this.#kernel.deliver(to, message, false),
       query: (message, timeoutMs) => this.query(to, message, timeoutMs),
       stop: () => void this.#kernel.kill(to.path, "stopped"),
       assertNotStopped() {
-        throw new Error(`cannot spawn a child of ${to.path}, which has exited or runs in another thread`)
+        throw new Error(`cannot spawn a child of the actor ${to.path}, which has exited or runs in another thread`)
       },
     }
   }

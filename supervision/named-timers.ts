@@ -31,7 +31,7 @@ export class NamedActorTimers {
    * @throws {RangeError} if the period is not positive.
    */
   every(name: string, periodMs: number, message: unknown): void {
-    if (!(periodMs > 0)) throw new RangeError(`timer ${name}: a period must be above 0 ms, not ${periodMs}`)
+    if (!(periodMs > 0)) throw new RangeError(`the period of timer ${name} must be positive, got ${periodMs} ms`)
     this.#start(name, periodMs, periodMs, message)
   }
 

@@ -19,10 +19,7 @@ export interface SupervisedChildActor {
 
 export interface ActorSupervisorState {
   readonly policy: SupervisionPolicy
-  /**
-   * The children in start order. This is the runtime's own map and not a copy, because copying it on each crash would be too
-   * slow.
-   */
+  /** The children in start order. This is the runtime's own map, because copying it on each crash would be too slow. */
   readonly children: ReadonlyMap<string, SupervisedChildActor>
   /** The monotonic times of the recent restarts that still count toward the supervisor's restart limit. */
   readonly recentMs: readonly number[]
@@ -32,7 +29,7 @@ export type ActorSupervisorAction =
   /** Stops the children one after another. */
   | { readonly kind: "stop"; readonly ids: readonly string[] }
   | { readonly kind: "forget"; readonly ids: readonly string[] }
-  /** Starts the children in order, once the `stop` effects have finished and `afterMs` has passed. */
+  /** Starts the children in order, once the `stop` actions have finished and `afterMs` has passed. */
   | { readonly kind: "start"; readonly ids: readonly string[]; readonly afterMs: number; readonly failures: number }
   /** The restart limit is exceeded. The supervisor crashes, which passes the failure to its own supervisor. */
   | { readonly kind: "give-up"; readonly error: string }
@@ -56,7 +53,7 @@ export function planRestartsAfterActorExit(
   const { intensity } = policy
   const recentMs = supervisor.recentMs.filter((atMs) => nowMs - atMs < intensity.withinMs)
   if (recentMs.length >= intensity.restarts) {
-    const error = `${id} needed more than ${intensity.restarts} restarts within ${intensity.withinMs} ms; last: ${exit.error ?? exit.reason}`
+    const error = `${id} needed more than ${intensity.restarts} restarts within ${intensity.withinMs} ms. Last failure: ${exit.error ?? exit.reason}`
     return [{ ...supervisor, recentMs }, [{ kind: "give-up", error }]]
   }
   const counted = Number.isFinite(intensity.restarts) ? [...recentMs, nowMs] : []

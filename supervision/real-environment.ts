@@ -65,7 +65,7 @@ function createSecureRandom(): RandomNumberSource {
 }
 
 const createUnsupportedError = (description: string) =>
-  err({ code: "ENOSYS", message: `this thread has no ${description}` })
+  err({ code: "ENOSYS", message: `this thread does not support ${description}` })
 const unavailable = createUnsupportedError("packet sockets")
 const noPackets: PacketSocketApi = {
   interfaces: () => unavailable,

@@ -27,21 +27,21 @@ export type TcpSocketFactory = (to: TcpConnectOptions) => Result<UnconnectedTcpS
 /** Creates a `connectTcp` that uses sockets from `prepare`, which can set options that Node lacks. */
 export const createTcpConnector =
   (prepare: TcpSocketFactory): SocketApi["connectTcp"] =>
-  (to, on) => {
+  (to, callbacks) => {
     const validationError = validateEndpoint(to.unnumbered === true ? { address: "::", port: to.port } : to)
     const prepared = validationError === undefined ? prepare(to) : err(validationError)
-    if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, on, () => fail(prepared.error))
+    if (!prepared.ok) return startConnection({ socket: new net.Socket() }, to, callbacks, () => fail(prepared.error))
     const { socket, host = to.address } = prepared.value
     // With BGP unnumbered, `host` is the discovered router's link-local address. Remove its `%interface` suffix.
     const remote = { address: host.split("%")[0] ?? host, port: to.port }
-    return startConnection(prepared.value, to, on, () => socket.connect({ host, port: to.port }), remote)
+    return startConnection(prepared.value, to, callbacks, () => socket.connect({ host, port: to.port }), remote)
   }
 
 /** Connects with Node's own sockets. Any option except the source address fails with ENOTSUP. */
-export const connectTcp: SocketApi["connectTcp"] = (to, on) => {
+export const connectTcp: SocketApi["connectTcp"] = (to, callbacks) => {
   const socket = new net.Socket({ allowHalfOpen: true })
   const source = to.sourceAddress === undefined ? {} : { localAddress: to.sourceAddress }
-  return startConnection({ socket }, to, on, () => {
+  return startConnection({ socket }, to, callbacks, () => {
     const validationError =
       validateEndpoint(to) ??
       rejectOptions(to.md5Password, to.authentication, to.device, to.ttl, to.minimumTtl, to.unnumbered)
@@ -63,7 +63,7 @@ function fail({ message, code }: NetworkError): never {
 function startConnection(
   { socket, explain }: UnconnectedTcpSocket,
   to: TcpConnectOptions,
-  on: TcpHandlers,
+  callbacks: TcpHandlers,
   connect: () => void,
   remote: Endpoint = { address: to.address, port: to.port },
 ): TcpConnection {
@@ -77,8 +77,8 @@ function startConnection(
   }, to.timeoutMs)
   socket.once("connect", () => clearTimeout(timeout))
   socket.once("close", () => clearTimeout(timeout))
-  forwardEvents(socket, on)
-  socket.once("connect", () => on.opened())
+  forwardEvents(socket, callbacks)
+  socket.once("connect", () => callbacks.opened())
   try {
     connect()
   } catch (error) {
@@ -94,25 +94,27 @@ interface TcpServerWithSocketOptions {
   readonly setKey: NonNullable<TcpListener["setKey"]>
   readonly setMinimumTtl: (socket: net.Socket, minimumTtl: number) => ReturnType<TcpServerWithSocketOptions["setKey"]>
 }
-type PrepareListener = (at: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
+type PrepareListener = (options: TcpListenOptions) => Promise<Result<TcpServerWithSocketOptions, NetworkError>>
 
 /** Creates a `listenTcp` that uses servers from `prepare`, which can set options that Node lacks. */
 export const createTcpListenFunction =
   (prepare: PrepareListener): SocketApi["listenTcp"] =>
-  async (at, on) => {
-    const validationError = validateEndpoint(at)
+  async (options, callbacks) => {
+    const validationError = validateEndpoint(options)
     if (validationError !== undefined) return err(validationError)
-    const prepared = await prepare(at)
+    const prepared = await prepare(options)
     if (!prepared.ok) return prepared
     const { server, port, setKey, setMinimumTtl } = prepared.value
-    server.on("connection", (socket) => acceptConnection(socket, on, (minimumTtl) => setMinimumTtl(socket, minimumTtl)))
-    server.on("error", (error) => on.error(toNetworkError(error)))
-    return ok({ local: { address: at.address, port }, setKey, close: () => void server.close() })
+    server.on("connection", (socket) =>
+      acceptConnection(socket, callbacks, (minimumTtl) => setMinimumTtl(socket, minimumTtl)),
+    )
+    server.on("error", (error) => callbacks.error(toNetworkError(error)))
+    return ok({ local: { address: options.address, port }, setKey, close: () => void server.close() })
   }
 
 function acceptConnection(
   socket: net.Socket,
-  on: TcpListenerHandlers,
+  callbacks: TcpListenerHandlers,
   setMinimumTtl?: NonNullable<TcpConnection["setMinimumTtl"]>,
 ): void {
   const remote = toEndpoint(socket.remoteAddress?.split("%")[0], socket.remotePort)
@@ -121,7 +123,9 @@ function acceptConnection(
   const connection = wrapSocket(socket, remote)
   // Reading `local` caches the local address, which is no longer available once the socket has closed.
   void connection.local
-  const handlers = on.connection(setMinimumTtl === undefined ? connection : addMinimumTtl(connection, setMinimumTtl))
+  const handlers = callbacks.connection(
+    setMinimumTtl === undefined ? connection : addMinimumTtl(connection, setMinimumTtl),
+  )
   forwardEvents(socket, handlers)
   handlers.opened()
 }
@@ -136,24 +140,26 @@ const addMinimumTtl = (
 ): TcpConnection => Object.assign(Object.create(connection) as TcpConnection, { setMinimumTtl })
 
 /** Listens with Node's own sockets. Any socket option fails with ENOTSUP. */
-export const listenTcp: SocketApi["listenTcp"] = (at, on) =>
+export const listenTcp: SocketApi["listenTcp"] = (options, callbacks) =>
   new Promise((resolve) => {
-    const validationError = validateEndpoint(at) ?? rejectOptions(at.onlyIpv6, at.device, at.ttl)
+    const validationError = validateEndpoint(options) ?? rejectOptions(options.onlyIpv6, options.device, options.ttl)
     if (validationError !== undefined) return resolve(err(validationError))
-    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) => acceptConnection(socket, on))
+    const server = net.createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+      acceptConnection(socket, callbacks),
+    )
     let isOpen = false
     server.on("error", (error) => {
-      if (isOpen) on.error(toNetworkError(error))
+      if (isOpen) callbacks.error(toNetworkError(error))
       else resolve(err(toNetworkError(error)))
     })
     const onListening = () => {
       isOpen = true
       const local = server.address()
-      if (local === null || typeof local === "string") throw new Error("the TCP listener reports no local address")
+      if (local === null || typeof local === "string") throw new Error("the TCP listener has no local address")
       resolve(ok({ local: { address: local.address, port: local.port }, close: () => void server.close() }))
     }
     try {
-      server.listen({ port: at.port, host: at.address }, onListening)
+      server.listen({ port: options.port, host: options.address }, onListening)
     } catch (error) {
       resolve(err(toNetworkError(error)))
     }
@@ -199,16 +205,16 @@ export function findInterfaceAddresses(
 }
 
 /** Forwards socket events to the handlers. Node emits `close` exactly once. */
-function forwardEvents(socket: net.Socket, on: TcpHandlers): void {
+function forwardEvents(socket: net.Socket, callbacks: TcpHandlers): void {
   let error: NetworkError | undefined
-  socket.on("data", (bytes) => on.data(bytes))
-  socket.on("drain", () => on.drained?.())
+  socket.on("data", (bytes) => callbacks.data(bytes))
+  socket.on("drain", () => callbacks.drained?.())
   socket.on("end", () => {
-    if (on.ended === undefined) socket.end()
-    else on.ended()
+    if (callbacks.ended === undefined) socket.end()
+    else callbacks.ended()
   })
   socket.on("error", (reason) => {
     error = toNetworkError(reason)
   })
-  socket.once("close", () => on.closed(error))
+  socket.once("close", () => callbacks.closed(error))
 }

@@ -4,11 +4,11 @@ import type { Endpoint, SocketApi, NetworkError, BoundUdpSocket } from "./enviro
 import { err, ok } from "../common/result.ts"
 
 /** Opens a UDP socket. On `::` it also receives IPv4 and reports those peers with their IPv4 address. */
-export const openUdp: SocketApi["openUdp"] = (at, on) =>
+export const openUdp: SocketApi["openUdp"] = (bindAddress, callbacks) =>
   new Promise((resolve) => {
-    const validationError = validateEndpoint(at)
+    const validationError = validateEndpoint(bindAddress)
     if (validationError !== undefined) return resolve(err(validationError))
-    const version = isIPv6(at.address) ? 6 : 4
+    const version = isIPv6(bindAddress.address) ? 6 : 4
     const socket = dgram.createSocket({ type: version === 6 ? "udp6" : "udp4", lookup: lookUpLiteral })
     let isOpen = false
     let isClosed = false
@@ -19,12 +19,12 @@ export const openUdp: SocketApi["openUdp"] = (at, on) =>
     }
     socket.on("error", (error: NodeJS.ErrnoException) => {
       if (isClosed) return
-      if (isOpen) return on.error(toNetworkError(error))
+      if (isOpen) return callbacks.error(toNetworkError(error))
       close()
       resolve(err(toNetworkError(error)))
     })
     socket.on("message", (bytes, from) => {
-      if (!isClosed) on.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
+      if (!isClosed) callbacks.datagram(bytes, { address: unmapIpv4(from.address), port: from.port })
     })
     const onListening = () => {
       isOpen = true
@@ -34,15 +34,15 @@ export const openUdp: SocketApi["openUdp"] = (at, on) =>
         send(bytes, to) {
           if (isClosed) return
           const validationError = validateEndpoint(to)
-          if (validationError !== undefined) return queueMicrotask(() => on.error(validationError))
+          if (validationError !== undefined) return queueMicrotask(() => callbacks.error(validationError))
           const address = version === 6 && isIPv4(to.address) ? `::ffff:${to.address}` : to.address
           try {
             // Copy the bytes, because the send is asynchronous and the caller may reuse its buffer.
             socket.send(Buffer.from(bytes), to.port, address, (error) => {
-              if (error !== null && !isClosed) on.error(toNetworkError(error))
+              if (error !== null && !isClosed) callbacks.error(toNetworkError(error))
             })
           } catch (error) {
-            queueMicrotask(() => on.error(toNetworkError(error)))
+            queueMicrotask(() => callbacks.error(toNetworkError(error)))
           }
         },
         close,
@@ -50,7 +50,7 @@ export const openUdp: SocketApi["openUdp"] = (at, on) =>
       resolve(ok(port))
     }
     try {
-      socket.bind({ port: at.port, address: at.address }, onListening)
+      socket.bind({ port: bindAddress.port, address: bindAddress.address }, onListening)
     } catch (error) {
       close()
       resolve(err(toNetworkError(error)))

@@ -7,7 +7,7 @@ export interface RunnableTask {
 
 /** The time for which actors may run before they yield to timers and sockets. */
 const sliceMs = 2
-/** While messages are handled quickly, the clock is read only once per this number of messages. */
+/** The number of messages between two readings of the clock, as long as messages are handled quickly. */
 const checkEvery = 4
 const slowMs = 0.1
 
@@ -15,9 +15,7 @@ const slowMs = 0.1
 export class ActorRunQueue {
   readonly #environment: ActorEnvironment
   readonly #ready = new Fifo<RunnableTask>()
-  /**
-   * The queued tasks that start or stop actors. They run before any messages are handled, so that shutdown is fast under load.
-   */
+  /** The queued tasks that start or stop actors. They run before messages are handled, so that shutdown is fast under load. */
   readonly #lifecycle = new Fifo<RunnableTask>()
   #afterSlice: (() => void)[] = []
   #isArmed = false

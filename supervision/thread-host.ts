@@ -138,7 +138,7 @@ class ThreadHost {
       : this.#thread.config
     const hung = hungWorkers.get(url)
     if (hung !== undefined && hung.size >= maxHungWorkers) {
-      this.#kernel.log.error("this thread has left too many hung workers behind; it restarts when one of them exits", {
+      this.#kernel.log.error("cannot restart this thread until one of its hung workers exits", {
         thread: id,
         hung: hung.size,
       })
@@ -147,8 +147,7 @@ class ThreadHost {
     // Give the worker a random range of actor `uid`s, so that two workers are unlikely to use the same `uid`.
     const uidBase = (1 + (this.#kernel.environment.random.u32() >>> 12)) * 2 ** 32
     const startData: ThreadStartData = { thread: id, path: cell.location, uid: cell.uid, uidBase, shutdownMs, config }
-    // The code in `io/` opens file descriptors by system calls. With Node's descriptor tracking on, closing one would print a
-    // warning.
+    // Turn off Node's tracking of file descriptors. It would warn when `io/` closes one that it opened by a system call.
     const worker = new Worker(new URL(url), { name: id, workerData: startData, trackUnmanagedFds: false })
     this.#worker = worker
     const link = new ThreadChannelEndpoint({
@@ -175,7 +174,7 @@ class ThreadHost {
     const failed = await new Promise<ActorExit | undefined>((resolve) => {
       this.#resolveStart = resolve
     })
-    if (failed !== undefined) throw new Error(failed.error ?? "thread ended while starting")
+    if (failed !== undefined) throw new Error(failed.error ?? "the worker thread exited during startup")
   }
 
   async #awaitUnlessCancelled(config: PromiseLike<unknown>): Promise<unknown> {
@@ -232,8 +231,7 @@ class ThreadHost {
     const { link } = this
     if (link === undefined || this.#exit !== undefined) return undefined
     return new Promise((resolve) => {
-      // If this thread was blocked, the timeout can fire while the reply is already queued. Wait one more event loop
-      // iteration for it.
+      // Wait one more event loop iteration after the timeout, because the reply may have arrived while this thread was blocked.
       const { environment } = this.#kernel
       const cancel = environment.timers.after(snapshotMs, () => void environment.immediate(() => resolve(undefined)))
       void link.snapshot().then((tree) => {

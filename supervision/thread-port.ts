@@ -7,12 +7,12 @@ import type { CancelFunction } from "./environment.ts"
 
 /** The flow control window: the maximum number of unacknowledged messages in one direction. */
 const window = 8_192
-/** The part of the limit on unacknowledged messages between two threads that is reserved for urgent messages. */
+/** The number of slots in the flow control window that only urgent messages may use. */
 const reserve = 256
 
 type Request = { readonly kind: "snapshot" } | { readonly kind: "kill"; readonly path: string; readonly reason: string }
 
-/** One message between two threads. Messages are sent in batches. Flow control applies only to those addressed to actors. */
+/** A message between two threads. Only messages for actors are subject to flow control. */
 export type InterThreadMessage =
   | {
       readonly kind: "message"

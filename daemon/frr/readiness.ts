@@ -20,7 +20,9 @@ export function createFrrReadinessCheck(time: Pick<ApiClientClock, "monotonicMs"
       const waitedMs = time.monotonicMs() - fromMs
       const names = sessions.filter(({ state }) => state !== "established").map(({ name }) => name)
       isReady ||= waitedMs >= (names.length === 0 ? minWaitMs : maxWaitMs)
-      return isReady ? undefined : `FRR has no BGP session yet${names.length === 0 ? "" : ` with ${names.join(", ")}`}`
+      return isReady
+        ? undefined
+        : `waiting for FRR to establish BGP sessions${names.length === 0 ? "" : ` with ${names.join(", ")}`}`
     },
   }
 }

@@ -21,9 +21,7 @@ export const getFrrReloaderPaths = (directory: string): FrrReloaderPaths => ({
   lastError: path.join(directory, "last-error"),
 })
 
-/**
- * Makes FRR's reloader sidecar reload `frr.conf`, by sending it SIGHUP. First checks that the PID still belongs to the reloader.
- */
+/** Sends SIGHUP to FRR's reloader, so that it reloads `frr.conf`. First checks that the PID still belongs to the reloader. */
 export function signalFrrReloader(pidFile: string): Result<void, string> {
   const text = readOptionalFile(pidFile)
   if (text === undefined) return err(`the FRR reloader is not running: ${pidFile} does not exist`)
@@ -32,28 +30,22 @@ export function signalFrrReloader(pidFile: string): Result<void, string> {
   const command = readOptionalFile(`/proc/${pid}/cmdline`)
   if (command === undefined) return err(`the FRR reloader is not running: there is no process ${pid}`)
   if (!command.includes("frr-reloader"))
-    return err(`the FRR reloader is not running: process ${pid} is another program`)
+    return err(`the FRR reloader is not running: its PID ${pid} now belongs to another program`)
   try {
     process.kill(pid, "SIGHUP")
     return ok(undefined)
   } catch (thrown) {
-    return err(`cannot signal the reloader, process ${pid}: ${(thrown as Error).message}`)
+    return err(`cannot send SIGHUP to the FRR reloader (process ${pid}): ${(thrown as Error).message}`)
   }
 }
 
 export interface FrrReloadStatus {
-  /**
-   * Identifies one FRR reload. It combines the timestamp in the status file, in whole seconds, with the file's more precise
-   * mtime.
-   */
+  /** Identifies one FRR reload, by the timestamp in the status file and the file's more precise mtime. */
   readonly written: string
   readonly outcome: "success" | "failure" | "unreadable"
 }
 
-/**
- * Reads the time and the result of the last FRR reload from the reloader's status file. Returns undefined before the first
- * reload.
- */
+/** Reads the time and result of the last FRR reload from the reloader's status file. Undefined before the first reload. */
 export function readFrrReloadStatus(file: string): FrrReloadStatus | undefined {
   const text = readOptionalFile(file)
   if (text === undefined) return undefined

@@ -13,11 +13,11 @@ export type FrrDaemon = "watchfrr" | "zebra" | "bgpd" | "bfdd" | "staticd"
  * with three NUL bytes and a status byte, where 0 is success.
  */
 export function queryFrr(directory: string, daemon: FrrDaemon, command: string): Promise<Result<string, string>> {
-  const at = path.join(directory, `${daemon}.vty`)
+  const socketPath = path.join(directory, `${daemon}.vty`)
   // FRR's bfdd accepts commands only in privileged mode, so `enable` is sent first.
   const commands = ["enable", command]
   return new Promise((resolve) => {
-    const socket = connect(at)
+    const socket = connect(socketPath)
     let parts: Buffer[] = []
     let length = 0
     const end = (result: Result<string, string>): void => {
@@ -25,13 +25,13 @@ export function queryFrr(directory: string, daemon: FrrDaemon, command: string):
       resolve(result)
     }
     const sendNext = () => socket.write(`${commands.shift()}\0`)
-    socket.setTimeout(timeoutMs, () => end(err(`${at} does not answer`)))
+    socket.setTimeout(timeoutMs, () => end(err(`FRR's ${daemon} does not answer on ${socketPath}`)))
     socket.on("error", ({ message }) => end(err(message)))
-    socket.on("close", () => end(err(`${at} has closed the connection`)))
+    socket.on("close", () => end(err(`FRR's ${daemon} closed the connection to ${socketPath}`)))
     socket.on("data", (data) => {
       parts.push(data)
       length += data.length
-      if (length > maxResponseBytes) return end(err(`the response of ${at} exceeds ${maxResponseBytes} octets`))
+      if (length > maxResponseBytes) return end(err(`the response of ${socketPath} exceeds ${maxResponseBytes} octets`))
       const tail = Buffer.concat(parts.slice(-4)).subarray(-4)
       if (tail.length < 4 || tail.readUIntBE(0, 3) !== 0) return
       const text = Buffer.concat(parts).subarray(0, -4).toString()

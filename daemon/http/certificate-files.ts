@@ -53,9 +53,9 @@ export function watchCertificateFiles(
       if (read.error !== lastLoggedError) {
         const consequence =
           current === undefined
-            ? "the HTTPS port stays closed until the certificate files are valid"
-            : "the previous certificate stays in use"
-        log.warn(`${read.error}; ${consequence}`, { op: "certificates" })
+            ? "The HTTPS port stays closed until the certificate files are valid."
+            : "The previous TLS certificate stays in use."
+        log.warn(`${read.error}. ${consequence}`, { op: "certificates" })
       }
       lastLoggedError = read.error
       return

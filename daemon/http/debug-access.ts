@@ -6,8 +6,8 @@ import { readPodToken } from "../../kubernetes/client/service-account.ts"
 import { type HttpHandler, textResponse } from "./serve.ts"
 
 /**
- * Returns a handler that requires a debug token for POST requests, which start packet captures and network probes. Other requests
- * go to the next handler. The Pod's own token is also accepted, for commands that are run with `kubectl exec`.
+ * Returns a handler that requires a bearer token for POST requests, which start packet captures and network probes. It also
+ * accepts the Pod's own token, for commands that are run with `kubectl exec`.
  */
 export function requireDebugToken(cluster: ApiServerClient, namespace: string): HttpHandler {
   const review = createTokenAuthorizer({
@@ -21,7 +21,8 @@ export function requireDebugToken(cluster: ApiServerClient, namespace: string): 
     if (method !== "POST" || isPodToken(authorization)) return undefined
     const access = await review.check(authorization)
     if (access.kind === "allowed") return undefined
-    if (access.kind === "unavailable") return textResponse(`The speaker cannot check the token: ${access.reason}`, 503)
+    if (access.kind === "unavailable")
+      return textResponse(`The speaker cannot verify the request's bearer token: ${access.reason}`, 503)
     return textResponse(`${access.text}. ${hint}`, access.kind === "forbidden" ? 403 : 401)
   }
 }

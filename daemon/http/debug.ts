@@ -16,7 +16,8 @@ export const createKillActorHandler =
   async ({ method, path, query }) => {
     if (path !== "/debug/actors/kill") return undefined
     if (method !== "POST") return textResponse("use POST", 405)
-    if (!isAllowed) return textResponse("killing actors needs the debug socket and --debug-kill", 403)
+    if (!isAllowed)
+      return textResponse("actors can be killed only through the debug socket of a daemon with --debug-kill", 403)
     const target = query.get("path") ?? ""
     const wasKilled = await system.kill(target, "killed by request")
     return wasKilled ? textResponse(`killed ${target}`) : textResponse(`no actor at ${JSON.stringify(target)}`, 404)

@@ -33,10 +33,7 @@ export function createMetricsHandler(renderMetrics: () => Promise<string>): Http
   }
 }
 
-/**
- * Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error message if the port cannot
- * be opened.
- */
+/** Serves `/metrics` over HTTPS to clients that the API server authorizes. Returns an error if the port cannot be opened. */
 export async function startMetricsServer({
   certDirectory,
   settings,

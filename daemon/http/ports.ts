@@ -6,10 +6,7 @@ import type { HttpServer } from "./serve.ts"
 
 const retryMs = 10_000
 
-/**
- * Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in the metrics and
- * retried.
- */
+/** Opens a daemon's HTTP ports in the background. A port that cannot be opened is logged, shown in metrics and retried. */
 export class HttpListenerSet {
   readonly #log: Log
   readonly #ports = new Map<string, RetryingHttpListener>()

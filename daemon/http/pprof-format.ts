@@ -41,7 +41,7 @@ export function encodePprofProfile(profile: PprofProfile): Uint8Array {
     timeNanos: profile.startNs,
     durationNanos: profile.durationNs,
   })
-  // V8 reports the line on which a function starts, so each function has one location, with the same ID.
+  // In pprof, a function and its source location can share one ID, because V8 reports only the function's first line.
   const ids = new Map<string, number>()
   function addFrame(frame: StackFrame): number {
     const key = `${frame.function}\0${frame.file}\0${frame.line}`

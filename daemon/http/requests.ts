@@ -56,8 +56,7 @@ export class HttpRequestQueue {
   reserve(response: ServerResponse, bytes: number): void {
     const open = this.#open.get(response)
     if (open === undefined) return
-    // Drop old responses before adding the size of the new one. That way, the new response is sent even if it alone exceeds the
-    // memory limit.
+    // Drop old responses before counting the new one, so that the new one is sent even if it alone exceeds the memory limit.
     for (const [other, { unsentBytes }] of this.#open) {
       if (this.#unsentBytes <= maxUnsentBytes) break
       if (unsentBytes > 0 && unsentBytes < this.#unsentBytes) this.#drop(other)
@@ -66,9 +65,7 @@ export class HttpRequestQueue {
     this.#unsentBytes += bytes
   }
 
-  /**
-   * Closes an HTTP/1 connection if the client pipelines requests. Prometheus, kubelet and the API server never use pipelining.
-   */
+  /** Closes an HTTP/1 connection if the client pipelines requests. Prometheus, kubelet and the API server never do. */
   #admitHttp1(socket: Socket, response: ServerResponse): boolean {
     const responses = this.#byConnection.get(socket) ?? this.#track(socket)
     if (responses.size < maxPerConnection && !socket.destroyed) {

@@ -98,13 +98,13 @@ const lingerMs = 1_000
  * does, and 500 if a handler throws. If the server cannot listen, returns an error with the address and the cause.
  */
 export async function serveHttp(
-  at: HttpListenAddress,
+  listenAddress: HttpListenAddress,
   handlers: readonly HttpHandler[],
 ): Promise<Result<HttpServer, string>> {
   const refused = new Map<HttpRejectionReason, number>()
   const refuse = (reason: HttpRejectionReason) => void refused.set(reason, (refused.get(reason) ?? 0) + 1)
   const connections = new ConnectionLimiter(connectionLimits, refuse)
-  const rules = "bodies" in at ? at.bodies : undefined
+  const rules = "bodies" in listenAddress ? listenAddress.bodies : undefined
   const bodies = new RequestBodyReader(rules?.budgetBytes ?? 0, refuse)
   const requests = new HttpRequestQueue(refuse)
 
@@ -127,15 +127,15 @@ export async function serveHttp(
     body.release()
   }
 
-  const tls = "tls" in at ? at.tls : undefined
+  const tls = "tls" in listenAddress ? listenAddress.tls : undefined
   const created = await createHttpServer(tls, (request, response) =>
     requests.add(request, response, () => void respond(request, response)),
   )
   if (!created.ok) return created
   const server = created.value
   server.on("connection", (socket: Socket) => connections.add(socket))
-  if ("socket" in at) await removeStaleSocket(at.socket)
-  const address = "socket" in at ? at.socket : `${at.host}:${at.port}`
+  if ("socket" in listenAddress) await removeStaleSocket(listenAddress.socket)
+  const address = "socket" in listenAddress ? listenAddress.socket : `${listenAddress.host}:${listenAddress.port}`
   return new Promise((resolve) => {
     server.once("error", (error: NodeJS.ErrnoException) =>
       resolve(err(`cannot listen on ${address}: ${formatListenError(error)}`)),
@@ -143,8 +143,8 @@ export async function serveHttp(
     const onListening = () => {
       server.removeAllListeners("error")
       server.on("error", () => undefined)
-      if ("socket" in at) fs.chmodSync(at.socket, 0o600)
-      const port = "socket" in at ? 0 : (server.address() as AddressInfo).port
+      if ("socket" in listenAddress) fs.chmodSync(listenAddress.socket, 0o600)
+      const port = "socket" in listenAddress ? 0 : (server.address() as AddressInfo).port
       resolve(
         ok({
           port,
@@ -160,8 +160,8 @@ export async function serveHttp(
         }),
       )
     }
-    if ("socket" in at) server.listen(at.socket, onListening)
-    else server.listen(at.port, at.host, onListening)
+    if ("socket" in listenAddress) server.listen(listenAddress.socket, onListening)
+    else server.listen(listenAddress.port, listenAddress.host, onListening)
   })
 }
 

@@ -9,10 +9,7 @@ export type BgpSessionCounters = Pick<
 
 const labels = ["peer", "vrf"]
 
-/**
- * Exports the BGP metrics of both MetalLB's native mode and its FRR mode, so that either dashboard works. `peer` is
- * `<address>:<port>`.
- */
+/** Exports the BGP metrics of MetalLB's native and FRR modes, so that either dashboard works. `peer` is `<address>:<port>`. */
 export function exportBgpMetrics(exporter: MetricsExporter, sessions: readonly BgpSessionReport[]): void {
   exportBgpSessionMetrics(exporter, sessions)
   const { samples, sum } = groupByPeer(sessions)
@@ -39,7 +36,7 @@ export function exportBgpMetrics(exporter: MetricsExporter, sessions: readonly B
   )
   exporter.counter(
     "troupe_bgp_session_downs_total",
-    "Times that an established BGP session was lost or ended",
+    "Times that an established BGP session went down",
     labels,
     sum(({ downs }) => downs),
   )

@@ -27,7 +27,7 @@ export function exportEventHistoryMetrics(
   exporter.counter("troupe_history_written_total", "History entries recorded", [], toUnlabeledMetricSample(written))
   exporter.counter(
     "troupe_history_lost_total",
-    "History entries that could not be written to the file",
+    "Event history entries that could not be written to disk",
     [],
     toUnlabeledMetricSample(lost),
   )
@@ -59,7 +59,7 @@ export function exportThreadPriorityMetrics(exporter: MetricsExporter, samples: 
 export function exportWebhookOutcomeMetrics(exporter: MetricsExporter, samples: MetricSamples): void {
   exporter.counter(
     "troupe_webhook_requests_total",
-    "Webhook requests of the API server by their outcome",
+    "Webhook requests from the API server, by path and outcome",
     ["path", "outcome"],
     samples,
   )

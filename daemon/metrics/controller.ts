@@ -84,13 +84,13 @@ export function exportControllerMetrics(
     exporter.gauge(`metallb_allocator_${name}`, help, ["pool"], toPoolSamples(value))
   exporter.gauge(
     "troupe_retained_addresses",
-    "Released addresses that are retained for their last Service",
+    "Released addresses that are retained in case their Service is created again",
     [],
     toUnlabeledMetricSample(retention.addresses),
   )
   exporter.counter(
     "troupe_address_retention_evictions_total",
-    "Retained addresses that were forgotten because their stored list reached its size limit",
+    "Released addresses whose retention ended early because the list of retained addresses was full",
     [],
     toUnlabeledMetricSample(retention.evictions),
   )
@@ -102,7 +102,7 @@ export function exportControllerMetrics(
   )
   exporter.counter(
     "troupe_address_probes_total",
-    "Checks whether an address is already in use on the network before it is assigned, by result: free, conflict or timeout",
+    "Address conflict checks made before assigning an address, by result (free, conflict or timeout)",
     ["result"],
     toLabeledMetricSamples(probes),
   )
@@ -114,7 +114,7 @@ export function exportControllerMetrics(
   )
   exporter.gauge(
     "troupe_assigned_address",
-    "1 for each address that is assigned to a Service; metallb_speaker_announced shows which node announces it",
+    "1 for each address that is assigned to a Service. For the announcing node, see metallb_speaker_announced",
     ["service", "ip"],
     addresses.map(({ service, ip }) => [[service, ip], 1]),
   )

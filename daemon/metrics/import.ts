@@ -36,26 +36,26 @@ export function exportRouteImportMetrics(
   )
   exporter.counter(
     "troupe_bgp_connections_accepted_total",
-    "Accepted connections from configured peers",
+    "Incoming BGP connections that were accepted from configured peers",
     labels,
     toListenerSamples(({ accepted }) => accepted),
   )
   exporter.counter(
     "troupe_bgp_connections_refused_total",
-    "Refused connections from addresses that are not configured peers",
+    "Incoming BGP connections that were refused because their source is not a configured peer",
     labels,
     toListenerSamples(({ refused }) => refused),
   )
   if (kernel === undefined) return
   exporter.gauge(
     "troupe_kernel_routes",
-    "Imported routes in the kernel's tables",
+    "Routes imported from BGP peers that are installed in the kernel",
     [],
     toUnlabeledMetricSample(kernel.routes),
   )
   exporter.gauge(
     "troupe_kernel_rules",
-    "Policy routing rules for imported routes",
+    "Kernel policy routing rules for routes imported from BGP peers",
     [],
     toUnlabeledMetricSample(kernel.rules),
   )
@@ -67,7 +67,7 @@ export function exportRouteImportMetrics(
   )
   exporter.gauge(
     "troupe_kernel_changes_failed",
-    "Route and rule changes that the kernel rejected",
+    "Changes to imported BGP routes and policy routing rules that the kernel rejected",
     [],
     toUnlabeledMetricSample(kernel.failed),
   )

@@ -4,9 +4,9 @@ import type { ActorSystem } from "../../supervision/system.ts"
 import { type MetricsExporter, toUnlabeledMetricSample, toLabeledMetricSamples } from "./exporter.ts"
 import { exportApiRequestMetrics } from "./request.ts"
 
-/** Returns the metrics that `fill` exports, in Prometheus' text format. The first call loads prom-client. */
-export async function scrapeMetrics(fill: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
-  return (await import("./prometheus-text.ts")).renderMetricsText(fill)
+/** Returns the metrics that `collect` exports, in Prometheus' text format. The first call loads prom-client. */
+export async function scrapeMetrics(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
+  return (await import("./prometheus-text.ts")).renderMetricsText(collect)
 }
 
 /** Exports the Kubernetes Events by outcome. */
@@ -63,7 +63,12 @@ export function exportCommonDaemonMetrics(
 ): void {
   const { actors, messages, restarts } = system.counters()
   exporter.gauge("troupe_actors", "Running actors in all threads of this process", [], toUnlabeledMetricSample(actors))
-  exporter.counter("troupe_messages_total", "Messages that actors have handled", [], toUnlabeledMetricSample(messages))
+  exporter.counter(
+    "troupe_messages_total",
+    "Internal messages that the daemon's actors have handled",
+    [],
+    toUnlabeledMetricSample(messages),
+  )
   exporter.counter(
     "troupe_actor_restarts_total",
     "Actors that were restarted after a crash",
@@ -72,7 +77,7 @@ export function exportCommonDaemonMetrics(
   )
   exporter.counter(
     "troupe_dead_letters_total",
-    "Messages that could not be delivered, by reason",
+    "Internal messages that could not be delivered to an actor, by reason",
     ["reason"],
     toLabeledMetricSamples(system.deadLetters()),
   )

@@ -8,7 +8,7 @@ let watched: prom.Registry | undefined
 /** Starts measuring event loop lag and garbage collection. */
 function watchProcess(): prom.Registry {
   const registry = new prom.Registry()
-  // Effectively disables prom-client's event loop sampling. `watchEventLoop` replaces it.
+  // A huge sampling interval turns off prom-client's event loop metrics. `watchEventLoop` registers replacements.
   prom.collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 2 ** 31 - 1 })
   watchEventLoop(registry)
   return registry
@@ -20,9 +20,7 @@ function watchProcess(): prom.Registry {
  */
 const sampleIntervalMs = 100
 
-/**
- * Registers event loop lag metrics in place of prom-client's own. Unlike those, they do not count the sampling interval as lag.
- */
+/** Replaces prom-client's event loop lag metrics, which count the sampling interval as lag. */
 function watchEventLoop(registry: prom.Registry): void {
   const delay = monitorEventLoopDelay({ resolution: sampleIntervalMs })
   delay.enable()
@@ -38,7 +36,7 @@ function watchEventLoop(registry: prom.Registry): void {
   for (const [which, read] of Object.entries(values)) {
     const name = `nodejs_eventloop_lag_${which}_seconds`
     registry.removeSingleMetric(name)
-    const help = `Event loop lag since the last scrape: ${which}`
+    const help = `Lag of the Node.js event loop since the last scrape (${which})`
     const collect = function (this: prom.Gauge) {
       this.set(delay.count === 0 ? 0 : Math.max(0, read() / 1e9 - sampleIntervalMs / 1000))
       if (which === "p99") delay.reset()
@@ -47,10 +45,7 @@ function watchEventLoop(registry: prom.Registry): void {
   }
 }
 
-/**
- * Returns the `process_*` and `nodejs_*` metrics. Measuring starts at the first call, so a daemon that is never scraped saves
- * 5 MB of memory.
- */
+/** Returns the `process_*` and `nodejs_*` metrics. Measuring costs 5 MB of memory, so it starts only at the first call. */
 export function exportProcessMetrics(): Promise<string> {
   watched ??= watchProcess()
   return watched.metrics()

@@ -3,8 +3,8 @@ import type { Histogram } from "../../common/work-meter.ts"
 import type { MetricsExporter } from "./exporter.ts"
 import { exportExtraProcessMetrics, exportProcessMetrics } from "./process.ts"
 
-/** Renders the metrics from `fill` and those of the process in Prometheus' text format. */
-export async function renderMetricsText(fill: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
+/** Renders the metrics from `collect` and those of the process in Prometheus' text format. */
+export async function renderMetricsText(collect: (exporter: MetricsExporter) => Promise<void> | void): Promise<string> {
   const registry = new prom.Registry()
   const toLabels = (names: readonly string[], values: readonly string[]) =>
     Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]))
@@ -22,7 +22,7 @@ export async function renderMetricsText(fill: (exporter: MetricsExporter) => Pro
       registry.registerMetric(new PrecomputedHistogram({ name, help, labelNames: [...labels], registers: [] }, all))
     },
   }
-  await fill(exporter)
+  await collect(exporter)
   exportExtraProcessMetrics(exporter)
   return `${await registry.metrics()}${await exportProcessMetrics()}`
 }

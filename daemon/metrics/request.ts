@@ -3,9 +3,7 @@ import type { ApiRequestCounter } from "../../kubernetes/client/counters.ts"
 import { httpMethodsByKubernetesVerb } from "../../kubernetes/client/verbs.ts"
 import type { MetricsExporter } from "./exporter.ts"
 
-/**
- * Exports the counts of Kubernetes API requests, both under client-go's metric names and in Troupe's own per-resource metrics.
- */
+/** Exports the counts of Kubernetes API requests, both as client-go's metrics and as Troupe's per-resource metrics. */
 export function exportApiRequestMetrics(
   exporter: MetricsExporter,
   host: string,
@@ -39,7 +37,7 @@ export function exportApiRequestMetrics(
   )
   exporter.counter(
     "troupe_api_request_seconds_total",
-    "Total time until the response headers of the Kubernetes API server arrived",
+    "Total seconds spent waiting for response headers from the Kubernetes API server",
     ["verb", "resource", "code"],
     requests.map(({ verb, resource, code, seconds }) => [[verb, resource, code], seconds.sum]),
   )

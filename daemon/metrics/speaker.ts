@@ -45,13 +45,13 @@ export function exportSpeakerMetrics(exporter: MetricsExporter, metrics: Speaker
   )
   exporter.gauge(
     "troupe_draining",
-    "1 while this node is draining, by cause",
+    "1 while this node is being drained of its Service addresses, by cause",
     ["cause"],
     drainCauses.map((cause) => [[cause], Number(metrics.ineligibleReason === cause)]),
   )
   exporter.counter(
     "troupe_layer2_handovers_total",
-    "Layer 2 addresses handed over to another node, by whether that node's takeover was confirmed in time",
+    "Layer 2 addresses handed over to another node, by outcome (confirmed if that node announced in time, otherwise timeout)",
     ["outcome"],
     toLabeledMetricSamples(metrics.handOvers),
   )
@@ -114,16 +114,20 @@ function exportLivenessMetrics(exporter: MetricsExporter, { counts, taken, yield
       counts.yields,
       "Times that this node gave up an address to a speaker that ranks higher in the election",
     ],
-    ["troupe_layer2_contests_total", counts.contests, "Times that another speaker announced an address of this node"],
+    [
+      "troupe_layer2_contests_total",
+      counts.contests,
+      "Times that another speaker announced an address that this node announces",
+    ],
     [
       "troupe_layer2_conflicts_total",
       counts.conflicts,
-      "Times that a host outside the cluster announced an address of this node",
+      "Times that a host outside the cluster announced an address that this node announces",
     ],
     [
       "troupe_layer2_split_brains_total",
       counts.splits,
-      "Times that a speaker announced an address although gossip had declared that speaker dead",
+      "Times that a speaker that gossip had declared dead was seen announcing an address",
     ],
     [
       "troupe_layer2_pauses_total",

@@ -16,7 +16,7 @@ export function exportSplitBrainWitnessMetrics(
   exportGauge("claims", "Addresses that this node has recorded as its own in the split-brain witness (Redis)", claims)
   exportGauge(
     "unclaimed",
-    "Addresses that this node does not record in the split-brain witness (Redis) because it has too many",
+    "Addresses that this node does not record in the split-brain witness (Redis) because they exceed the limit per node",
     unclaimed,
   )
   exportGauge(
@@ -31,7 +31,7 @@ export function exportSplitBrainWitnessMetrics(
   )
   exportCounter(
     "split_brains_total",
-    "Split brains that the witness detected for addresses of this node",
+    "Times that the split-brain witness (Redis) showed another node announcing one of this node's addresses",
     counts.splits,
   )
   exportCounter("failures_total", "Failed requests to the split-brain witness (Redis)", counts.failures)

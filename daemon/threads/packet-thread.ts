@@ -8,10 +8,7 @@ import { type CommonThreadConfig, createThreadLogger } from "./thread.ts"
 
 /** The configuration of a thread with packet sockets. */
 export interface PacketSocketThreadConfig extends CommonThreadConfig {
-  /**
-   * The table of this thread's open file descriptors, from `createFileDescriptorTable()`. If the thread crashes, the thread that
-   * replaces it closes them.
-   */
+  /** The table of the thread's open file descriptors. After a crash, the replacement thread uses it to close them. */
   readonly descriptors: SharedArrayBuffer
 }
 

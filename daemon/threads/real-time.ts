@@ -24,7 +24,7 @@ export function createRealTimePriorityToggle(
     const fields = { op: "realTimePriority", usedPercent: Math.round(share * 100) }
     if (isRealTime) return log.info("this thread has real-time priority again", fields)
     if (config.stepDowns !== undefined) Atomics.add(new Int32Array(config.stepDowns), 0, 1)
-    log.warn("this thread uses too much CPU time, and temporarily runs at normal priority", fields)
+    log.warn("this thread temporarily lost its real-time priority because it used too much CPU", fields)
   })
   return (isEnabled) => void (isEnabled ? priority.preferThisThread() : priority.rest())
 }

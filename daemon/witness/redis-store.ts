@@ -41,7 +41,7 @@ export async function openRedisSplitBrainStore({
     disableClientInfo: true,
     protocol: 2,
     retryStrategy: (times: number) => Math.min(reconnectMs.max, reconnectMs.first * 2 ** Math.min(10, times - 1)),
-    // A primary that has become a replica rejects writes. A new connection may reach the new primary.
+    // Reconnect if the Redis primary has become a read-only replica. A new connection may reach the new primary.
     reconnectOnError: ({ message }: Error) => message.startsWith("READONLY"),
   } satisfies RedisOptions
   const redis: Redis = new Redis(options)
@@ -72,7 +72,7 @@ export async function openRedisSplitBrainStore({
   return {
     displayUrl,
     close: () => redis.disconnect(),
-    // ioredis attaches the failed command to its errors, and that can contain the password.
+    // Throw a new, redacted error, because an ioredis error includes the failed command, which can contain the password.
     exchange: (claimant, queries) =>
       runScripts(claimant, queries).catch((error: unknown) =>
         Promise.reject(new Error(redactError(error, connection.password))),

@@ -15,7 +15,8 @@ const retransmitMs = 25
  */
 export function getSimulatedHostInterface({ packets }: ActorEnvironment): NetworkInterface {
   const interfaces = packets.interfaces()
-  if (!interfaces.ok || interfaces.value[0] === undefined) throw new Error("a simulated host has no interface")
+  if (!interfaces.ok || interfaces.value[0] === undefined)
+    throw new Error("the simulated host has no network interface")
   return interfaces.value[0]
 }
 
@@ -60,7 +61,8 @@ export function createSimulatedClient(
       }
       const socket = environment.packets.open({ interfaceIndex, frames }, { frame, error: () => undefined })
       const senderIp = parseIp(source)
-      if (!socket.ok || senderIp === undefined) throw new Error("the simulated client cannot send")
+      if (!socket.ok || senderIp === undefined)
+        throw new Error("the simulated client has no packet socket or no valid source address")
       let owner: string | undefined
       while (owner === undefined && performance.now() - startMs < timeoutSeconds * 1000) {
         socket.value.send(encode({ mac, senderIp, target, to: undefined }))

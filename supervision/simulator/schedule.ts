@@ -92,10 +92,7 @@ export class SimulationScheduler {
     return share > 0 && this.random.u32() / 2 ** 32 < share
   }
 
-  /**
-   * Runs the next task or timer of the simulation. If none is due by `untilMs`, advances the clock to that time and returns
-   * false.
-   */
+  /** Runs the next task or timer. If none is due by `untilMs`, advances the virtual clock to that time and returns false. */
   async step(untilMs: number): Promise<boolean> {
     const isBusy = this.#step(untilMs)
     if (isBusy) await new Promise((resolve) => setImmediate(resolve))

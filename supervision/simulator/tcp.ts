@@ -43,7 +43,10 @@ export class SimulatedTcp {
       const side = new Side(this.#fabric, host, local, { address: to.address, port: to.port })
       side.on = on
       if (source === undefined) {
-        side.close({ code: "EADDRNOTAVAIL", message: `${host.name} has no address to reach ${to.address} from` })
+        side.close({
+          code: "EADDRNOTAVAIL",
+          message: `${host.name} has no source address for connecting to ${to.address}`,
+        })
         return side
       }
       const { schedule } = this.#fabric
@@ -178,7 +181,7 @@ class Side implements TcpConnection {
       if (!isDelivered(this.#fabric, this.host, target)) {
         const sinceMs = failingSinceMs ?? schedule.nowMs
         if (schedule.nowMs - sinceMs < giveUpMs) return this.#pump(sinceMs)
-        return this.close({ code: "ETIMEDOUT", message: `${this.remote.address} does not answer any more` })
+        return this.close({ code: "ETIMEDOUT", message: `the connection to ${this.remote.address} timed out` })
       }
       if (peer.process.isDead)
         return this.close({ code: "ECONNRESET", message: `${this.remote.address} has restarted` })

@@ -42,16 +42,13 @@ export interface ClusterViewModelOptions {
   readonly isInScope?: (service: JsonObject) => boolean
   /** True if the cluster is a lab, whose controller runs without a Pod. */
   readonly isLab?: boolean
-  /** Maps an address to the node that took it over in a recent fail-over, until the ServiceL2Status shows that node. */
+  /** By address, the node that took over in a recent fail-over. An entry lasts until the ServiceL2Status names that node. */
   readonly answering: ReadonlyMap<string, Layer2Announcer>
   /** The subnets of each node's interfaces by node name, as far as they are known. */
   readonly subnets: ReadonlyMap<string, readonly string[]>
 }
 
-/**
- * Builds the view model from the cluster's objects. For unchanged Services and pools, it reuses the objects of the previous
- * call.
- */
+/** Builds the view model from the cluster's objects. It reuses the previous view models of unchanged Services and pools. */
 export function buildClusterViewModel(
   objects: KubernetesObjectMap,
   options: ClusterViewModelOptions,
@@ -144,10 +141,7 @@ const compareBy =
 
 const getSessionKey = ({ node, router }: Pick<BgpSessionViewModel, "node" | "router">): string => `${node} ${router}`
 
-/**
- * Returns, for each node, whether its Pod of the given `component` (speaker or controller) is ready. Nodes without such a Pod are
- * omitted.
- */
+/** Returns, by node name, whether the node's speaker or controller Pod is ready. Nodes without that Pod are omitted. */
 function getReadinessByNode(
   pods: readonly JsonObject[],
   component: "speaker" | "controller",
@@ -181,8 +175,8 @@ function buildNodeModels(
 }
 
 /**
- * The age after which a SilentNodeReport, a speaker's report of unreachable nodes, is ignored. A speaker renews its report at
- * least every 15 s. After a minute, the Node's own status shows the failure.
+ * The age at which a speaker's report of unreachable nodes is ignored. Speakers renew it at least every 15 s. After a minute, the
+ * Node's own status shows the failure.
  */
 const freshMs = 60_000
 
@@ -217,7 +211,6 @@ const findCondition = (object: JsonObject, wanted: string): JsonObject | undefin
 
 const isReady = (pod: JsonObject): boolean => findCondition(pod, "Ready")?.["status"] === "True"
 
-/** The fields read from the Service object itself. */
 interface ServiceFields {
   readonly isLoadBalancer: boolean
   readonly loadBalancerClass: string
@@ -257,7 +250,7 @@ interface ServiceContext {
   readonly hasStatuses: boolean
   /** The BGP sessions that are down, as keys from `getSessionKey`. */
   readonly down: ReadonlySet<string>
-  /** A serialized copy of this object's fields, except `answering`. If it changes, the cached Service view models are rebuilt. */
+  /** The other fields, except `answering`, as one string. A change of this string invalidates the cached Service view models. */
   readonly text: string
 }
 

@@ -28,10 +28,7 @@ const bad = new Set<HistoryEntryWithSource["type"]>([
 
 type Group = [HistoryEntryWithSource, ...HistoryEntryWithSource[]]
 
-/**
- * Converts the daemons' history entries to timeline events. Both lists are oldest first. All entries of one fail-over become
- * a single event.
- */
+/** Converts history entries to timeline events, oldest first. All entries of one fail-over become a single event. */
 export function toTimelineEvents(entries: readonly HistoryEntryWithSource[]): readonly TimelineEvent[] {
   const groups: Group[] = []
   const open = new Map<string, Group>()

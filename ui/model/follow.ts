@@ -19,10 +19,7 @@ export interface WatchedClusterObjects {
   readonly stop: () => Promise<void>
 }
 
-/**
- * Watches Services, nodes, the configuration and the status objects. Calls `onChange` with the new and the old object
- * after each change.
- */
+/** Watches Services, nodes, the configuration and the status objects. `onChange` receives the new and the old object. */
 export function watchClusterObjects(
   cluster: ApiServerClient,
   installNamespace: string,

@@ -37,7 +37,7 @@ const maxShown = 1_000
 /** The maximum number of daemons whose event history is watched. Each needs its own connection through the API server. */
 const maxFollowed = 200
 const waitSeconds = 20
-/** How long history entries are buffered, so that those of different nodes can be sorted. */
+/** How long history entries are buffered, so that entries from different nodes can be sorted by time. */
 const gatherMs = 50
 /** How often the controller and speaker Pods are listed, to find new ones. */
 const discoveryIntervalMs = 30_000

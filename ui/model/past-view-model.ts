@@ -2,10 +2,7 @@ import type { HistoricalAnnouncementState } from "../../actors/history/historica
 import { omitUndefined } from "../../common/omit-undefined.ts"
 import type { ClusterViewModel, ServiceViewModel } from "./view-model.ts"
 
-/**
- * Builds the view model of an earlier time. Nodes and routers are the current ones, because the history does not record
- * them.
- */
+/** Builds the view model of an earlier time. It shows the current nodes and routers, which the history does not record. */
 export function buildHistoricalClusterViewModel(
   { addresses, sessions }: HistoricalAnnouncementState,
   atMs: number,

@@ -15,10 +15,7 @@ export interface ClusterViewModel {
   readonly experiments?: readonly InjectableFault[]
 }
 
-/**
- * The cluster's overall health, as the dashboard and `troupe top` show it. It is derived from API objects, without network
- * tests.
- */
+/** The overall health that the dashboard and `troupe top` show. It is derived from API objects, without network tests. */
 export interface ClusterHealth {
   /** The overall state in a few words, such as "No problems found" or "3 problems". */
   readonly headline: string

@@ -37,10 +37,7 @@ export interface KeyboardShortcut {
 
 const redrawDelayMs = 100
 const observeIntervalMs = 500
-/**
- * How often the screen is redrawn when nothing changes in the cluster. Ages still increase, and reports of failed nodes
- * expire.
- */
+/** How often the screen is redrawn without a change in the cluster, to update ages and expire reports of failed nodes. */
 const refreshIntervalMs = 5_000
 const maxEntries = 5_000
 const maxEventAgeMs = 3_600_000

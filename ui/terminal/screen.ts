@@ -108,9 +108,7 @@ function renderProblems(
     )
 }
 
-/**
- * Renders the overview screen. Problems take at most half of the rows, and events at least a tenth. Services fill the other rows.
- */
+/** Renders the overview. Problems take at most half of the rows, events at least a tenth, and Services the rest. */
 function renderOverview(
   content: TerminalUiContent,
   model: ClusterViewModel,
@@ -232,5 +230,7 @@ const renderHelp = ({ hints = [] }: TerminalUiContent): readonly string[] => [
   "/    Filter by Service, address, node or pool. Esc clears the filter.",
   "p    Show all problems. ! marks a failed check, ? an incomplete one.",
   "↑ ↓  Scroll. Page Up and Page Down scroll faster.",
-  ...(hints.length === 0 ? ["", "This is the state that Troupe reports. To test the network: troupe diagnose"] : hints),
+  ...(hints.length === 0
+    ? ["", "This screen shows reported state only. Run troupe diagnose to test the network."]
+    : hints),
 ]

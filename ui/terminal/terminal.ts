@@ -30,10 +30,13 @@ export interface Terminal {
 }
 
 /** Switches to the alternate screen and raw input, and hides the cursor. */
-export function openTerminal(on: { readonly key: (key: string) => void; readonly resized: () => void }): Terminal {
+export function openTerminal(handlers: {
+  readonly key: (key: string) => void
+  readonly resized: () => void
+}): Terminal {
   const { stdin, stdout } = process
   const onInput = (data: Buffer) => {
-    for (const key of parseKeyPresses(data.toString("utf8"))) on.key(key)
+    for (const key of parseKeyPresses(data.toString("utf8"))) handlers.key(key)
   }
   let isOpen = true
   const close = () => {
@@ -41,13 +44,13 @@ export function openTerminal(on: { readonly key: (key: string) => void; readonly
     isOpen = false
     stdin.off("data", onInput)
     stdin.setRawMode(false).pause()
-    stdout.off("resize", on.resized)
+    stdout.off("resize", handlers.resized)
     process.off("exit", close)
     stdout.write("\x1b[?7h\x1b[?25h\x1b[?1049l")
   }
   stdin.setRawMode(true).resume()
   stdin.on("data", onInput)
-  stdout.on("resize", on.resized)
+  stdout.on("resize", handlers.resized)
   // Restore the terminal even if the process crashes.
   process.on("exit", close)
   stdout.write("\x1b[?1049h\x1b[?25l\x1b[?7l")

@@ -22,10 +22,7 @@ export interface FaultInjector {
   readonly change: (wanted: InjectableFault) => Promise<string>
 }
 
-/**
- * Selects the cluster and the Services that the dashboard shows. `experiments` enables fault injection, and is set only in a
- * lab.
- */
+/** Selects the cluster and the Services that the dashboard shows. In a lab, `experiments` enables fault injection. */
 export interface DashboardApiOptions extends ClusterSelectionOptions, ServiceFilterOptions {
   readonly troupeNamespace: string
   readonly lbClass?: string
@@ -85,7 +82,7 @@ export async function startDashboardApi(
       const speaker = daemons.find(({ name, component }) => name === node && component === "speaker")
       const status = speaker && (await fetchSpeakerStatus(speaker.at))
       const view = status && listSpeakerBgpSessions(status).find(({ session }) => session.name === router)
-      if (!view) throw new UserError(`the speaker on ${node} has no session with ${router}`)
+      if (!view) throw new UserError(`the speaker on ${node} reports no BGP session to ${router}`)
       return describeBgpSession(view, Date.now())
     },
     plan(text) {

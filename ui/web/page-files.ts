@@ -3,7 +3,6 @@ import fs from "node:fs"
 import { stripTypeScriptTypes } from "node:module"
 import { fileURLToPath } from "node:url"
 
-/** A static file with its content type. */
 interface DashboardAsset {
   readonly type: string
   readonly text: string
@@ -29,9 +28,7 @@ const libraries = ["preact", "preact/hooks", "htm", "htm/preact"]
 /** A JSON file that contains all of the dashboard's static files. It exists only in release builds. */
 const packed = new URL("./page.json", import.meta.url)
 
-/**
- * Returns the dashboard's static files. A release build reads them from `page.json`. Otherwise they are built from the sources.
- */
+/** Returns the dashboard's static files. A release reads them from `page.json`. Otherwise they are built from the sources. */
 export const loadDashboardAssets = (): DashboardAssets =>
   fs.existsSync(packed) ? (JSON.parse(fs.readFileSync(packed, "utf8")) as DashboardAssets) : buildDashboardAssets()
 

@@ -146,6 +146,6 @@ function parseExperiment(body: string): InjectableFault {
     typeof node !== "string" ||
     typeof isBroken !== "boolean"
   )
-    throw new UserError("Expected a node name and a fault target (speaker, link or gossip).")
+    throw new UserError("The request must name a node and a fault target (speaker, link or gossip).")
   return { target, node, isBroken }
 }

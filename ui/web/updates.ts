@@ -17,10 +17,7 @@ export interface ViewModelPublisher {
 const debounceMs = 20
 const pollTimeoutMs = 20_000
 
-/**
- * Serves the view models that `build` returns to long-polling clients. `build` is first called after the first call to
- * `touch`.
- */
+/** Serves the view models that `build` returns to long-polling clients. `build` does not run before the first `touch`. */
 export function startViewModelPublisher(build: () => ClusterViewModel): ViewModelPublisher {
   const waiting = new Set<() => void>()
   let version = 0

@@ -159,7 +159,7 @@ test.serial("without rotation the files are served once they exist, and a busy p
     `--debug-socket=${socket}`,
   )
   await pollUntil("the missing files to be named", 30_000, async () =>
-    daemon.log().includes("the HTTPS port stays closed until the certificate files are valid") ? true : undefined,
+    daemon.log().includes("The HTTPS port stays closed until the certificate files are valid") ? true : undefined,
   )
   const ready = () => run("curl", ["-sS", "--unix-socket", socket, "http://localhost/readyz"]).catch(() => undefined)
   await pollUntil("readiness all the same", 30_000, async () => ((await ready())?.stdout === "ok\n" ? true : undefined))

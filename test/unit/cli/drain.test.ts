@@ -47,13 +47,13 @@ test("draining the only eligible node needs force", async (t) => {
   )
   t.like(await request("POST"), {
     status: 409,
-    body: "no other node can announce default/web (layer2), a/b (bgp); use --force to drain anyway\n",
+    body: "no other node can announce default/web (layer2), a/b (bgp). Use --force to drain anyway.\n",
   })
   t.deepEqual(drained, [])
   t.is((await request("POST", "force=true"))?.status, 200)
   t.deepEqual(drained, [true])
   const many = speaker(statusOf(...Array.from({ length: 30 }, (_, i) => ({ ...lonely, service: `a/s-${i}` }))))
-  t.regex((await many.request("POST"))?.body ?? "", /a\/s-4 \(layer2\) and 25 more;/)
+  t.regex((await many.request("POST"))?.body ?? "", /a\/s-4 \(layer2\) and 25 more\./)
 })
 
 test("a second drain needs no force", async (t) => {

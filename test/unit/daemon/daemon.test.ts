@@ -75,7 +75,7 @@ const quiet = ["--namespace=metallb-system", "--port=0", "--health-probe-port=0"
 const alone = [...quiet, "--webhook-mode=disabled"]
 
 for (const [what, args, message] of [
-  ["an unknown flag", ["controller", "--nope"], /^troupe: controller: flag provided but not defined: -nope \(/],
+  ["an unknown flag", ["controller", "--nope"], /^troupe: controller: flag provided but not defined: -nope\. /],
   [
     "an unknown log level",
     ["controller", "--log-level=loud"],

@@ -23,7 +23,7 @@ export class DashboardApiError extends Error {
 
 /** Returns the message to show for an error of `requestDashboardApi`. */
 export const describeDashboardApiError = (thrown: unknown): string =>
-  thrown instanceof DashboardApiError ? thrown.message : "The response could not be read."
+  thrown instanceof DashboardApiError ? thrown.message : "Cannot read the response of the dashboard server."
 
 /**
  * Calls the dashboard's API. Returns undefined for 204 No Content.

@@ -87,10 +87,7 @@ function formatViewCount(view: string, { services, pools, sessions }: ClusterVie
   return ""
 }
 
-/**
- * Registers the dashboard's keyboard shortcuts. A digit selects a view, `/` opens the search, and Escape closes the details
- * panel.
- */
+/** Registers keyboard shortcuts: a digit selects a view, `/` opens the search, and Escape closes the details panel. */
 function useKeys(view: string): void {
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {

@@ -16,10 +16,7 @@ const mergeWithinMs = 10_000
 const maxChanges = 200
 const maxDetails = 50
 
-/**
- * Adds new changes to the known ones. Both lists are newest first. Related changes, such as those of one fail-over, are
- * merged.
- */
+/** Adds new changes to the known ones, newest first. Related changes, such as those of one fail-over, are merged. */
 export function mergeDetectedClusterChanges(
   known: readonly DetectedClusterChange[],
   added: readonly DetectedClusterChange[],

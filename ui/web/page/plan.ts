@@ -85,7 +85,7 @@ function Planned({ answer }: { readonly answer: Answer }) {
     <h3 class=${valid ? "" : "bad"}>
       ${
         !valid
-          ? "Invalid. The last valid configuration stays active."
+          ? "The configuration would be invalid. The last valid one would stay active."
           : services.length === 0
             ? "No Service would change"
             : `${formatCount(services.length, "Service")} would change`

@@ -41,9 +41,7 @@ function Pool({ pool: { name, autoAssign, ranges, usage, notes }, owners, fullIn
 /** Ranges are initially collapsed if the cluster has more assigned addresses than this. */
 const maxOpenAddresses = 24
 const maxCells = 256
-/**
- * An address range of at most this size is shown with all its addresses. For a larger range, only assigned addresses are shown.
- */
+/** The size up to which a range is shown with all its addresses. Larger ranges show only their assigned addresses. */
 const maxLength = 64
 
 /** Shows the usage of one address family of a pool, summed over all its ranges. */

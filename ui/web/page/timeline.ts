@@ -60,10 +60,7 @@ export function TimelineView({ model, selected }: TimelineProps) {
   `
 }
 
-/**
- * Shows why the daemons' histories could not be read. Only the first error is spelled out, because they usually share one
- * cause.
- */
+/** Shows why the daemons' histories could not be read. Only the first error is shown, since they usually share a cause. */
 function HistoryErrors({ errors: [first, ...others] }: { readonly errors: readonly string[] }) {
   const more = others.length === 0 ? "" : `, and ${others.length} more daemons do not answer`
   return html`<p class="warning" title=${others.join("\n")}>${first}${more}</p>`

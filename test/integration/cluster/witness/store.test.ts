@@ -288,7 +288,7 @@ test("the witness URL is parsed and formatted for display", (t) => {
     "redis://r.example?x=1",
   ]) {
     const refused = where(text)
-    t.regex(refused.ok ? "" : refused.error, /^witness must be redis:/, text)
+    t.regex(refused.ok ? "" : refused.error, /^--witness must be redis:/, text)
   }
   t.false(where("redis://r.example", { prefix: "two words" }).ok)
 })

@@ -50,7 +50,7 @@ test("a missing reloader or a stale PID is logged once and retried, without send
     ["soon", "does not contain a PID"],
     ["999999999", "the FRR reloader is not running: there is no process 999999999"],
     // A SIGHUP would end this test.
-    [String(process.pid), `the FRR reloader is not running: process ${process.pid} is another program`],
+    [String(process.pid), `the FRR reloader is not running: its PID ${process.pid} now belongs to another program`],
   ] as const) {
     writeFileSync(files.pid, number)
     await pass(6_000)

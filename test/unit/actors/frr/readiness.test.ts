@@ -11,8 +11,8 @@ test("a speaker is ready when FRR has its sessions, without a peer after a momen
     }
   }
   const quick = started()
-  t.is(quick(0), "FRR has no BGP session yet", "the peers may not be known yet")
-  t.is(quick(2_000, "established", "idle"), "FRR has no BGP session yet with router-1")
+  t.is(quick(0), "waiting for FRR to establish BGP sessions", "the peers may not be known yet")
+  t.is(quick(2_000, "established", "idle"), "waiting for FRR to establish BGP sessions with router-1")
   t.is(quick(4_000, "established", "established"), undefined)
   t.is(quick(6_000, "idle"), undefined, "a session that is lost later is no reason")
 

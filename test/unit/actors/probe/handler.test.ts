@@ -40,7 +40,7 @@ test("a request names a Service and probes; an invalid one gets a helpful error"
   t.is(calls.length, 1)
   t.is(
     await setUp({ kind: "unknown-service" }).post("service=a/b&probes=ingress"),
-    "404 this speaker announces no Service a/b",
+    "404 this speaker does not announce the Service a/b",
   )
 })
 
@@ -48,7 +48,10 @@ test("ten requests a second are answered; the others are rejected and counted", 
   const { post, later, counts, calls } = setUp()
   for (let i = 0; i < 12; i++) await post("service=default/web&probes=endpoints")
   t.is(calls.length, 10)
-  t.regex(await post("service=default/web&probes=endpoints"), /^429 this speaker accepts 10 probe requests a second/)
+  t.regex(
+    await post("service=default/web&probes=endpoints"),
+    /^429 this speaker accepts at most 10 probe requests per second/,
+  )
   later(1_000)
   t.regex(await post("service=default/web&probes=endpoints"), /^200/)
   t.deepEqual(counts(), [
