@@ -61,7 +61,9 @@ export async function importServiceAddresses(
     for (const [key, { addresses }] of accepted) records.set(key, { addresses, releasedAtMs: nowMs })
     const assignments = formatAddressRetentionRecords(records)
     if (assignments.length > maxAddressRetentionBytes)
-      throw new UserError(`Nothing was imported because the records would exceed ${maxAddressRetentionBytes} bytes.`)
+      throw new UserError(
+        `Nothing was imported because the address retention records would exceed ${maxAddressRetentionBytes} bytes.`,
+      )
     const written = await store.apply({ ...stored?.data, assignments }, stored?.resourceVersion)
     if (written.ok) return [...conflicts.values()]
     if (written.error !== "conflict" || attempt === maxAttempts)
@@ -70,7 +72,7 @@ export async function importServiceAddresses(
 }
 
 function findConflicts(imported: AddressRetentionRecords, assigned: ReadonlyMap<ServiceKey, readonly Ip[]>) {
-  // Services can share an address. If the imported file also lists an address for its current holder, it is not a conflict.
+  // Services can share an address, so it is no conflict if the import also lists the address for its current holder.
   const holders = new Map<Ip, ServiceKey>()
   for (const [key, addresses] of assigned)
     for (const ip of addresses) if (!imported.get(key)?.addresses.includes(ip)) holders.set(ip, key)

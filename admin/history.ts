@@ -20,10 +20,7 @@ export interface DaemonHistories {
 
 /** Limits concurrent requests, because each needs its own connection through the API server. */
 const batchSize = 16
-/**
- * The maximum number of names (Services, addresses, nodes or peers) to filter by in the URL of a history request. With more
- * names, the CLI fetches all entries and filters them itself.
- */
+/** The maximum number of names to filter by in a history URL. With more, the CLI filters the entries itself. */
 const maxNamesInUrl = 40
 
 /** Reads the histories of the daemons. */

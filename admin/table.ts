@@ -44,10 +44,7 @@ export function formatTable(
   return lines.map((line) => shorten(line.trimEnd(), maxWidth)).join("\n")
 }
 
-/**
- * Shortens names to `width` with an ellipsis. The ellipsis is placed so that the names stay distinct, and as near to the middle
- * as possible.
- */
+/** Shortens names to `width`, with an ellipsis as near to the middle as possible while the names stay distinct. */
 function abbreviate(names: readonly string[], width: number): readonly string[] {
   const shorten = (name: string, head: number) =>
     name.length <= width ? name : `${name.slice(0, head)}…${name.slice(name.length - (width - 1 - head))}`

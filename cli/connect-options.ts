@@ -81,7 +81,7 @@ export const addIgnoredNamespaceOptions = (
       command.setOptionValue("namespace", undefined)
       if (namespace === undefined || namespace === troupeNamespace) return
       const message =
-        "-n does not apply: this command covers all namespaces. Use --troupe-namespace to name Troupe's namespace."
+        "-n does not apply because this command covers all namespaces. Use --troupe-namespace to name Troupe's namespace."
       if (onOtherNamespace === "refuse") throw new UserError(message)
       printError(`Warning: ${message}`)
     })

@@ -39,7 +39,7 @@ try {
 } catch (error) {
   if (!(error instanceof UserError)) throw error
   printError(`troupe: ${error.message}`)
-  // A message that begins with a flag is about the value of that flag.
+  // Also print the help hint for a message that begins with a flag, because it reports a wrong use of that flag.
   if (running !== undefined && (error instanceof UsageError || error.message.startsWith("-")))
     printError(running.formatHelpHint())
   process.exitCode = exitCode.unknown

@@ -39,8 +39,8 @@ export function toRbacHelmTemplate(yaml: string): string {
 }
 
 /**
- * Generates the chart template with the RBAC rules that `--dead-node-endpoints=fence` needs. The rules are rendered only with
- * that setting, and the admission policy whenever the cluster supports it.
+ * Generates the Helm template of the RBAC rules for `--dead-node-endpoints=fence`, which are rendered only with that flag. Their
+ * admission policy is rendered whenever the cluster supports it.
  */
 export function toNodeFencingRbacHelmTemplate(yaml: string): string {
   const texts = parseAllDocuments(yaml).map((document) => {

@@ -22,10 +22,7 @@ export function buildHelmValuesSchema(valuesYaml: string): Schema {
   }
 }
 
-/**
- * Returns the keys of the values schema as a tree whose leaves are `true`. Helm templates need this copy, because they cannot
- * read values.schema.json.
- */
+/** Returns the schema's keys as a tree with `true` leaves, for Helm templates, which cannot read values.schema.json. */
 export function buildHelmValueKeyTree({ properties }: Schema): unknown {
   if (properties === undefined) return true
   return Object.fromEntries(
@@ -33,9 +30,7 @@ export function buildHelmValueKeyTree({ properties }: Schema): unknown {
   )
 }
 
-/**
- * Returns the schema for a type that may also be null. In YAML, an empty value such as `tag:` is null, and selects the default.
- */
+/** Returns a schema that also allows null, which is how YAML reads an empty value such as `tag:`. */
 const nullable = (type: string): Schema => ({ type: [type, "null"] })
 /** Returns the schema of a list or map. Values files often have `{}` for an empty list, or `[]` for an empty map. */
 const collection = (type: "array" | "object"): Schema => ({
@@ -86,10 +81,7 @@ function buildResourceListSchema(spec: CrdSchema): Schema {
   }
 }
 
-/**
- * JSON Schema constraints for chart values whose default does not show what is allowed. Each entry is keyed by the last one or
- * two segments of the value's path.
- */
+/** Extra JSON Schema constraints for chart values, keyed by the last one or two segments of the value's path. */
 const constraints: Readonly<Record<string, Schema>> = {
   addresses: {
     ...nullable("array"),
@@ -132,16 +124,10 @@ const constraints: Readonly<Record<string, Schema>> = {
   },
 }
 
-/**
- * Chart values that are passed to Kubernetes or Prometheus as they are. The schema does not restrict their fields to those of
- * the default.
- */
+/** Chart values that are passed unchanged to Kubernetes or Prometheus. The schema allows any fields in them. */
 const passthroughKeys = new Set(["securityContext", "strategy", "updateStrategy", "tlsConfig", "labels"])
 
-/**
- * The values of MetalLB's chart that Troupe's `values.yaml` omits. The schema must still describe them, because a template or
- * Helm itself reads them.
- */
+/** Values of MetalLB's chart that are not in Troupe's `values.yaml`, but that a template or Helm still reads. */
 const metallbOnlyKeys: Readonly<Record<string, Readonly<Record<string, Schema>>>> = {
   "": {
     configInline: anything,

@@ -56,8 +56,7 @@ export interface DevClusterOptions {
 export async function startDevCluster(options: DevClusterOptions = {}): Promise<DevCluster> {
   const { name = "cluster", nodes = 3, stacked = false, onProgress = () => undefined } = options
   const awaitUnlessStopped = <T>(work: Promise<T>): Promise<T> => awaitUnlessAborted(options.stopped, work)
-  if (!areClusterBinariesBuilt())
-    onProgress("building Kubernetes; this takes about ten minutes, once on this machine …")
+  if (!areClusterBinariesBuilt()) onProgress("building Kubernetes (first run only, about ten minutes) …")
   const programs = path.dirname(await awaitUnlessStopped(getClusterBinaryPath("kubelet")))
   const layout = createDevClusterLayout(name, nodes)
   await lockLab(layout)
@@ -140,8 +139,7 @@ export async function startDevCluster(options: DevClusterOptions = {}): Promise<
         await runProgram("ip", ["-n", layout.switch.namespace, "link", "set", host, "up"])
         for (const program of controlPlane.listPrograms(host)) processes.start(program)
         hosts.forEach(boot)
-        // Wait for a renewed Lease, because a powered-off node still shows Ready for 40 s. Ignore errors: etcd may have no quorum
-        // yet.
+        // Wait for a renewed Lease, because a powered-off node stays Ready for 40 s. Ignore errors while etcd has no quorum.
         const hasRenewed = async () => Date.parse(await readLeaseRenewTime(host).catch(() => "")) > bootedMs
         await pollUntil(`${host} to renew its Lease`, 120_000, hasRenewed, 1_000)
         await waitForNodeReady(host)

@@ -31,7 +31,8 @@ interface Options {
 
 /** Runs `npm run cluster`, always cleans up, and returns the exit code. */
 async function runClusterCommand({ name, nodes, stacked = false, script, troupe }: Options): Promise<number> {
-  if (!isLabName(name)) throw new UserError(`--name ${name}: use lowercase letters, digits and dashes`)
+  if (!isLabName(name))
+    throw new UserError(`--name must start with a letter and have at most 31 lowercase letters, digits and dashes`)
   if (!/^[1-9]$/.test(nodes)) throw new UserError("--nodes takes a number from 1 to 9")
   if (stacked && Number(nodes) < 3) throw new UserError("--stacked needs at least 3 nodes")
   if (script !== undefined && script !== "demo") {
@@ -62,7 +63,7 @@ async function runClusterCommand({ name, nodes, stacked = false, script, troupe 
       }
       return await runNonInteractiveLabScenario(scenario, console.log, cluster.layout.directory, stopped.signal)
     } finally {
-      report("taking the cluster down …")
+      report("stopping the cluster …")
       await cluster.stop()
     }
   } catch (error) {
@@ -177,12 +178,12 @@ keys  b  boot nodes that have no power     q  end the cluster
 }
 
 const commandLine = new Command("npm run cluster --")
-  .description("a real Kubernetes on this machine, with Troupe on it, a client and a router; needs Linux and root")
-  .option("--name <name>", "name of the cluster; clusters with different names can run at the same time", "cluster")
-  .option("--nodes <n>", "how many nodes, 1 to 9", "3")
-  .option("--stacked", "run etcd and the control plane on each of the first three nodes")
-  .option("--no-troupe", "do not install Troupe")
-  .option("--script <name>", "run a scenario unattended, and exit 0 if every step passes (available: demo)")
+  .description("Run a Kubernetes cluster with Troupe, a client and a router on this machine. Needs Linux and root.")
+  .option("--name <name>", "Name of the cluster. Clusters with different names can run at the same time", "cluster")
+  .option("--nodes <n>", "Number of nodes, 1 to 9", "3")
+  .option("--stacked", "Run etcd and the control plane on each of the first three nodes")
+  .option("--no-troupe", "Do not install Troupe")
+  .option("--script <name>", "Run a scenario unattended, and exit 0 if every step passes (available: demo)")
   .showHelpAfterError()
 
 let code = 1

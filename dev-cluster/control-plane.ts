@@ -61,7 +61,7 @@ export async function startControlPlane(
     writeKubeconfig(file, server, authority, tokens.get(user) ?? "")
     return `--kubeconfig=${file}`
   }
-  // The certificate that the API server makes for itself names `localhost`, and not 127.0.0.1.
+  // Use `localhost`, because the API server's self-signed certificate is not valid for 127.0.0.1.
   writeUserKubeconfig(getKubeconfigPath(cluster), apiServerAdminUser.name, `https://localhost:${localPort}`)
 
   if (isStacked) {

@@ -23,7 +23,7 @@ export async function runClusterDemo(cluster: DevCluster, report: (line: string)
   for (const ip of [shop.ipv4, shop.ipv6]) {
     const prefix = `${ip}/${ip.includes(":") ? 128 : 32}`
     await step(`the router has ${prefix} from`, () => actions.waitForBgpRoute(cluster, prefix, nodes))
-    await step(`curl ${ip} from the client, by the router's routes`, () => actions.waitForHttpResponse(cluster, ip))
+    await step(`curl ${ip} from the client, through the router`, () => actions.waitForHttpResponse(cluster, ip))
   }
   await runRollingRestart(cluster, step, [web.ipv4, web.ipv6, shop.ipv4])
   await runPowerLoss(cluster, step, web.ipv4)

@@ -13,7 +13,7 @@ export async function writeImageArchives(directory: string, { hasFrr }: { readon
   fs.mkdirSync(directory, { recursive: true })
   const architecture = process.arch === "arm64" ? "arm64" : "amd64"
   const platform = supportedImagePlatforms.find((known) => known.architecture === architecture)
-  if (platform === undefined) throw new Error(`there is no image for ${architecture}`)
+  if (platform === undefined) throw new Error(`Troupe's image cannot be built for ${architecture}`)
   await buildContainerImage(`${directory}/troupe.tar`, [platform])
   if (hasFrr) await writeFrrImage(`${directory}/frr.tar`, platform)
   const pause = { path: "pause", content: fs.readFileSync(await getClusterBinaryPath("pause")), isExecutable: true }

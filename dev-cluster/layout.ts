@@ -1,9 +1,6 @@
 import { type LabHost, listLabHosts, type LabLayout, createLabLayout } from "../lab/layout.ts"
 
-/**
- * The hosts and addresses of the development cluster. It extends the layout of `troupe lab` with a control plane host and Pod
- * CIDRs.
- */
+/** The hosts and addresses of the development cluster: those of a lab, plus a control plane host and Pod CIDRs. */
 export interface DevClusterLayout extends LabLayout {
   readonly controlPlane: LabHost
   readonly nodes: readonly DevClusterNode[]

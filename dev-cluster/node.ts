@@ -10,10 +10,7 @@ const script = fileURLToPath(new URL("./node/node.sh", import.meta.url))
 /** Returns the name of a node's cgroup. */
 export const getNodeCgroupPath = (cluster: DevClusterLayout, node: string): string => `troupe-${cluster.name}-${node}`
 
-/**
- * Writes a node's CNI configuration, and returns the program that runs the node. Killing it kills all processes of the
- * node.
- */
+/** Writes a node's CNI configuration, and returns the node's program. Killing it kills all processes of the node. */
 export function prepareNodeProcess(
   cluster: DevClusterLayout,
   host: DevClusterNode,
@@ -58,9 +55,9 @@ const buildCniConfig = ({ podCidrs }: DevClusterNode) => ({
 })
 
 /** Returns the PID of the node's init process, or undefined while the node is down. */
-export function findNodeInitPid(pid: number | undefined): number | undefined {
+export function findNodeInitPid(parentPid: number | undefined): number | undefined {
   try {
-    const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim()
+    const children = fs.readFileSync(`/proc/${parentPid}/task/${parentPid}/children`, "utf8").trim()
     return children === "" ? undefined : Number(children.split(" ")[0])
   } catch {
     return undefined

@@ -65,10 +65,7 @@ export const hasSourcePortOfFailedRequest = (
   failed: readonly HttpPollResult[],
 ): boolean => sourcePort !== undefined && failed.some((other) => other.sourcePort === sourcePort && other.atMs < atMs)
 
-/**
- * Sends HTTP requests at a fixed rate, without waiting for the previous response. Waiting would lower the rate on a busy
- * machine.
- */
+/** Sends HTTP requests at a fixed rate. It does not wait for responses, which would lower the rate on a busy machine. */
 async function sendForever(host: string): Promise<never> {
   for (let dueMs = performance.now(); ; dueMs += everyMs) {
     await setTimeout(Math.max(0, dueMs - performance.now()))

@@ -3,10 +3,7 @@ import { pipeline } from "node:stream"
 import { fileURLToPath } from "node:url"
 import { forkInNetworkNamespace, killAndWait } from "./process.ts"
 
-/**
- * A TCP proxy from the machine's loopback into a network namespace. The listening socket is opened outside, and passed
- * to a child process inside.
- */
+/** A TCP proxy from 127.0.0.1 into a network namespace. A child process in the namespace serves the listening socket. */
 export interface NetworkNamespaceProxy {
   /** The listening port on 127.0.0.1. */
   readonly port: number

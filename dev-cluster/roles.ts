@@ -39,7 +39,8 @@ export function readGrantedRbacRules(): readonly GrantedRbacRule[] {
     .flatMap((binding) => {
       const { kind, name } = getObjectAt(binding, "roleRef")
       const role = roles.get(toKey(kind, name, kind === "Role" ? getNamespace(binding) : ""))
-      if (role === undefined) throw new Error(`${getName(binding)} binds a role that is not in the file`)
+      if (role === undefined)
+        throw new Error(`${getName(binding)} refers to a role that deploy/rbac.yaml does not define`)
       return asArray(role["rules"]).map((rule) => ({
         role: getName(role),
         accounts: asArray(binding["subjects"]).map((subject) => asString(getObjectAt(subject)["name"])),

@@ -8,9 +8,7 @@ import type { DevClusterLayout } from "./layout.ts"
 
 export const apiServerPort = 6443
 
-/**
- * The additional programs, with their Debian packages, that are needed to run the control plane on the nodes (stacked topology).
- */
+/** The extra programs, with their Debian packages, that a control plane on the nodes (stacked topology) needs. */
 export const stackedControlPlaneDebianPackages = { conntrack: "conntrack", openssl: "openssl" }
 
 /**
@@ -38,10 +36,7 @@ export async function routeClientToApiServer(
   await runShellOnHost(client, `nft 'add table ip balancer; flush table ip balancer; ${table}'`)
 }
 
-/**
- * Clears a node's sockets, conntrack entries and kube-proxy rules, as a real reboot would. Killing its processes leaves them
- * behind.
- */
+/** Clears a node's sockets, conntrack entries and kube-proxy rules, as a reboot would. They outlive its processes. */
 export async function resetHostNetworkState(host: LabHost): Promise<void> {
   await runShellOnHost(
     host,

@@ -59,10 +59,7 @@ export async function selectCluster({ kubeconfig, context, lab }: ClusterSelecti
   return omitUndefined({ ...selectedLab, kubeconfig: kubeconfig ?? selectedLab?.kubeconfig, context })
 }
 
-/**
- * The name of the context in a lab's kubeconfig. The file may have another current context, for example after `kind create
- * cluster` has written to it.
- */
+/** The context in a lab's kubeconfig. Tools such as `kind` may have made another one the current context. */
 const labContext = "lab"
 
 function readCurrentContext(file: string): string | undefined {
@@ -73,10 +70,7 @@ function readCurrentContext(file: string): string | undefined {
   }
 }
 
-/**
- * Returns the kubeconfig path of a lab (a local test environment). Omits `lab` from the result if the directory has no lab API
- * socket, which is the case for a real Kubernetes cluster from `npm run cluster`.
- */
+/** Returns a lab's kubeconfig path. Sets `lab` only for a `troupe lab`, not for a real cluster from `npm run cluster`. */
 function selectLab(name: string) {
   const directory = getLabDirectory(name)
   const kubeconfig = `${directory}/kubeconfig`

@@ -29,7 +29,7 @@ export interface DaemonSelectionOptions extends ClusterSelectionOptions {
   readonly address?: string
 }
 
-/** The controllers and speakers that the options select. `lab` is set if they run in a lab (a local test environment). */
+/** The controllers and speakers that the options select. `lab` is set if they run in a `troupe lab`. */
 export interface DaemonDiscoveryResult {
   readonly daemons: readonly Daemon[]
   /** One message for each Pod that is not running. */
@@ -58,7 +58,7 @@ export async function withSelectedDaemons<T>(
   }
   if (isLocalSpeaker(options, selection)) {
     if (node !== undefined)
-      throw new UserError(`--node ${node}: no cluster is selected. Use --kubeconfig, --context or --lab.`)
+      throw new UserError(`--node ${node} needs a cluster. Select one with --kubeconfig, --context or --lab.`)
     const token = async () => (await readTokenFromEnvironment()) ?? readPodToken()
     return use({ daemons: [{ name: "", at: { host: "127.0.0.1", port: 17472, token } }], missing: [] })
   }

@@ -68,7 +68,7 @@ export function readProcessStartTicks(pid: number): number {
   return Number(afterName.split(" ")[19])
 }
 
-/** Returns the names of the labs (local test environments from `troupe lab`) that are running on this machine. */
+/** Returns the names of the labs (started by `troupe lab`) that are running on this machine. */
 export function listRunningLabs(): string[] {
   return (isLabRootTrusted() ? fs.readdirSync(getLabRootDirectory()) : [])
     .flatMap((entry) => /^troupe-(.+)$/.exec(entry)?.[1] ?? [])

@@ -26,4 +26,4 @@ export async function readStreamTail(
 
 /** Returns the text, preceded by a note if bytes were left out. */
 export const prependTruncationNote = ({ text, omittedBytes }: Awaited<ReturnType<typeof readStreamTail>>): string =>
-  omittedBytes === 0 ? text : `[${omittedBytes} bytes before this are left out]\n${text}`
+  omittedBytes === 0 ? text : `[the first ${omittedBytes} bytes were omitted]\n${text}`

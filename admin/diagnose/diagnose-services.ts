@@ -55,7 +55,7 @@ export async function diagnoseServices(
       const gathered = await gatherClusterState(cluster, selection, { installNamespace, lbClass, client, service })
       const index = buildDiagnosisInputIndex(gathered)
       if (namespace !== undefined && !index.hasNamespace(namespace))
-        throw new UserError(`there is no namespace ${namespace}`)
+        throw new UserError(`Namespace ${namespace} not found.`)
       const keys = (pending ??= new Set(service === undefined ? index.services.filter(isSelected) : [service]))
       const skipped = request.probe === false ? "--no-probe" : gathered.unreachable
       const prober = new ServiceProbeRunner(gathered.speakers, signal)

@@ -16,10 +16,7 @@ import { listSpeakerStatusCollections } from "../manifests/reported-status.ts"
 import { readSpeakerStatuses } from "../status/read.ts"
 import type { ObservedClusterState } from "./diagnosis-index.ts"
 
-/**
- * The maximum number of speakers that are asked for their announcement status of every Service. For the remaining speakers, the
- * CLI predicts the announcements from the Kubernetes objects.
- */
+/** At most this many speakers are asked about every Service. The announcements of the others are predicted. */
 const maxFullStatuses = 8
 
 /** Options that tell `gatherClusterState` which Troupe installation and which Services to read. */

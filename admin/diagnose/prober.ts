@@ -8,10 +8,7 @@ import { listServiceAddresses } from "../../diagnosis/text.ts"
 import type { Daemon } from "../connect/daemons.ts"
 import { RateLimitError, requestServiceProbes } from "../connect/debug-client.ts"
 
-/**
- * The minimum time between the ARP or NDP probes of one node. It also keeps the CLI within the speaker's limit of 10 probe
- * requests per second.
- */
+/** The minimum time between a node's ARP or NDP probes. A speaker accepts at most 10 probe requests per second. */
 const packetIntervalMs = 150
 /** The maximum number of Services that one node probes at a time. It keeps the queue for the speaker's rate limiter short. */
 const maxServicesPerNode = 4

@@ -28,10 +28,7 @@ const failWith = (path: string, text: string): ResourceValidationResult => ({
   isReadable: false,
 })
 
-/**
- * Validates a `metallb.io` object as the API server would: name, schema, unknown fields and CEL rules. Other objects
- * pass.
- */
+/** Validates a `metallb.io` object as the API server would (name, schema, unknown fields, CEL). Other objects pass. */
 export function validateMetallbResource(object: JsonObject): ResourceValidationResult {
   if (!isMetalLBResource(object)) return passed
   const { apiVersion, kind } = object
@@ -39,7 +36,7 @@ export function validateMetallbResource(object: JsonObject): ResourceValidationR
   if (found === undefined)
     return failWith(
       "kind",
-      `the group ${metallbApiGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
+      `the API group ${metallbApiGroup} has no kind ${asString(kind)}${formatRemovedKindHint(asString(kind))}`,
     )
   const version = found.spec.versions.find(({ name }) => `${metallbApiGroup}/${name}` === apiVersion)
   if (version === undefined) {

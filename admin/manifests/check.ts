@@ -49,10 +49,7 @@ export interface ManifestCheckOptions {
   readonly installNamespace: string
   /** True if the checked objects include everything that MetalLB resources can refer to, such as Secrets. */
   readonly isComplete: boolean
-  /**
-   * Patches and templates that could not be checked. They may define any object, so references to missing objects are not
-   * reported.
-   */
+  /** Unchecked patches and templates. They may define any object, so references to missing objects are not reported. */
   readonly unrendered?: readonly UnrenderedDocument[]
 }
 
@@ -130,7 +127,9 @@ function toConfigurationFinding(
 ): ManifestFinding {
   const { object, field, text, isTransient = false, other } = error
   const isMissing = isTransient && !isComplete
-  const hint = isMissing ? "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects." : ""
+  const hint = isMissing
+    ? "\nThe referenced object is not in the checked files. Add --kubeconfig to include the cluster's objects."
+    : ""
   // A missing Secret is only a warning, because users seldom keep Secrets in the same files as their manifests.
   const isSecretReference = field === "passwordSecret" || field === "metadata.annotations"
   const severity = isMissing && isSecretReference ? "warning" : "error"

@@ -120,7 +120,7 @@ export async function listApiCollection(
     next = asString(getObjectAt(answer.value, "metadata")["continue"]) || undefined
     if (next === undefined) return { objects }
   }
-  return { resource, failure: `there are more than ${maxPages * pageSize} objects` }
+  return { resource, failure: `the list exceeds the limit of ${maxPages * pageSize} objects` }
 }
 
 /**

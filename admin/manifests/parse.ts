@@ -70,7 +70,11 @@ function parseSource({ name: file, text }: ManifestSource, manifests: Manifest[]
       })
     else if (manifests.length < maxObjects) addObject(file, value, findLine, manifests, errors)
     else if (manifests.length === maxObjects && errors.at(-1)?.file !== file)
-      errors.push({ file, line: findLine(""), text: `only the first ${maxObjects} objects are read` })
+      errors.push({
+        file,
+        line: findLine(""),
+        text: `the input has more than ${maxObjects} objects, so the rest is ignored`,
+      })
   }
   // Large JSON dumps are parsed natively. The slower YAML parser runs only when a line number is needed.
   const json = /^\s*[{[]/.test(text) ? parseJson(text) : undefined
@@ -141,7 +145,7 @@ function addObject(
   errors: ManifestFileError[],
 ): void {
   const addError = (text: string) => void errors.push({ file, line: findLine(""), text })
-  if (!isObject(value)) return addError("the document is not an object")
+  if (!isObject(value)) return addError("the document is not a Kubernetes object")
   const { apiVersion, kind, items } = value
   if (typeof kind !== "string" || kind === "") return addError("the object has no kind")
   if (typeof apiVersion !== "string" || apiVersion === "") return addError(`the ${kind} has no apiVersion`)

@@ -19,9 +19,9 @@ export async function readManifestSources(paths: readonly string[], isRecursive:
     const name = file === "-" ? "standard input" : file
     const text = file === "-" ? await readStandardInput(left) : readOrThrow(name, () => fs.readFileSync(file, "utf8"))
     left -= Buffer.byteLength(text)
-    if (left < 0) throw new UserError(`${name}: more than ${maxBytes / 1024 / 1024} MiB of manifests`)
+    if (left < 0) throw new UserError(`The manifests exceed ${maxBytes / 1024 / 1024} MiB (while reading ${name}).`)
     sources.push({ name, text })
-    if (sources.length > maxFiles) throw new UserError(`more than ${maxFiles} files`)
+    if (sources.length > maxFiles) throw new UserError(`The input has more than ${maxFiles} files.`)
   }
   return sources
 }
@@ -71,7 +71,7 @@ function listFiles(argument: string, isRecursive: boolean): readonly string[] {
     .filter((entry) => entry.isFile() && /\.(?:ya?ml|json)$/i.test(entry.name))
     .map((entry) => path.join(entry.parentPath, entry.name))
     .sort()
-  if (files.length === 0) throw new UserError(`${argument}: no .yaml, .yml or .json file in this directory`)
+  if (files.length === 0) throw new UserError(`The directory ${argument} contains no .yaml, .yml or .json file.`)
   return files
 }
 

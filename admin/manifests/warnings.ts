@@ -78,7 +78,7 @@ function* findUnknownAnnotations(
     for (const annotation of Object.keys(annotations)) {
       if (known.includes(annotation)) continue
       const list = known.length === 0 ? "" : `. Available: ${known.join(", ")}`
-      const text = `the annotation ${annotation} is unknown for kind ${kind}${list}`
+      const text = `${kind} does not support the annotation ${annotation}${list}`
       yield { object: { kind, name }, field: "metadata.annotations", text }
     }
 }

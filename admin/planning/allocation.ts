@@ -39,19 +39,13 @@ interface SimulatedService {
 interface SimulationOptions {
   readonly loadBalancerClass: string
   readonly namespace: string
-  /**
-   * The cluster's objects. They include the controller's ConfigMaps, which list the addresses that are reserved for deleted
-   * Services and the addresses that have a conflict.
-   */
+  /** The cluster's objects, including the controller's ConfigMaps of reserved and conflicting addresses. */
   readonly objects?: KubernetesObjectMap
 }
 
 /** The limit of reconciles per Service. It stops a simulation in which Services keep requeuing each other. */
 const maxReconcilesPerService = 50
-/**
- * The current time in the simulation. It is the largest possible value, so that an address released in the simulation always
- * counts as released later than one in the real cluster.
- */
+/** The simulation's clock. It is the maximum, so that simulated address releases are always newer than real ones. */
 const nowMs = Number.MAX_SAFE_INTEGER
 
 /**
@@ -70,8 +64,7 @@ export class AllocationSimulator {
     const { namespace, objects } = options
     const readConfigMap = (name: string) =>
       asStringMap(objects?.get(toKubernetesObjectKey({ kind: "ConfigMap", namespace, name }))?.["data"])
-    // After `troupe addresses import`, the ConfigMap may not state yet how long addresses stay reserved. Assume the default,
-    // 168h.
+    // After `troupe addresses import`, the ConfigMap may have no retention time yet. Assume the default, 168h.
     const { assignments = "", retention = assignments === "" ? "0" : "168h" } =
       readConfigMap(addressRetentionConfigMapName)
     this.#options = options

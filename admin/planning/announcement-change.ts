@@ -89,10 +89,7 @@ function describeLayer2Reasons(after: ServiceAnnouncers): readonly string[] {
   )
 }
 
-/**
- * Returns the reasons why a node announces the Service by neither layer 2 nor BGP. Returns undefined if no reason rules out both
- * protocols.
- */
+/** Returns the reasons that rule out both layer 2 and BGP on a node, or undefined if there are none. */
 function describeRejection({ verdicts }: ServiceAnnouncers, node: string): readonly string[] | undefined {
   const verdict = verdicts.get(node)
   return verdict === undefined || verdict.decision.kind === "considered"

@@ -21,11 +21,9 @@ import { listElectionCandidates } from "../../diagnosis/steps/unannounced/reason
 /** The configuration that each node's speaker is expected to use. */
 export interface ActiveSpeakerConfiguration extends Pick<ClusterFacts, "ignoresExcludeLabel"> {
   readonly snapshots: ReadonlyMap<string, ConfigurationSnapshot>
-  /** Returns the other Services that share an IP address with this Service. They all have the same layer 2 election. */
+  /** Returns the other Services that share an IP address, and therefore a layer 2 election, with this Service. */
   readonly listSharers: (service: ServiceFacts) => readonly ServiceWithEndpoints[]
-  /**
-   * The configuration compiled for the whole cluster, without applying node selectors. Absent if there is no valid configuration.
-   */
+  /** The configuration compiled without node selectors. Absent if there is no valid configuration. */
   readonly clusterWide?: ConfigurationSnapshot
   /** The validation errors in the current MetalLB resources, from compiling them for the whole cluster. */
   readonly errors: readonly ValidationError[]
@@ -158,7 +156,7 @@ export function predictAnnouncements(
       if (selected.length > 0) bgp.push({ node, prefix, peers: selected })
     }
   }
-  // The loop above may have skipped the layer 2 election for the elected node. Evaluate that node again, with the election.
+  // Evaluate the elected node again, because the loop above may have skipped its layer 2 election.
   const own = leader === undefined ? undefined : snapshots.get(leader)
   if (leader !== undefined && own !== undefined) {
     const verdict = decideOn(leader, own, true)

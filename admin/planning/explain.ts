@@ -139,7 +139,7 @@ function explainOne(
     notes: [
       ...errors.map(
         ({ object, text }) =>
-          `the last valid pools stay active because ${object.kind} ${object.name} is invalid: ${text}`,
+          `the controller keeps its last valid pools because ${object.kind} ${object.name} is invalid: ${text}`,
       ),
       ...facts.unreadable.map(
         ({ id, text }) => `${formatKubernetesObjectId(id)} is ignored because it does not match its schema: ${text}`,
@@ -147,7 +147,7 @@ function explainOne(
       ...(active.omitted === undefined || options.live !== undefined
         ? []
         : [
-            `the configuration is invalid, so the last valid one stays active. Announcements are predicted without ${active.omitted.join(", ")}`,
+            `the speakers keep their last valid configuration, but this prediction uses the current one without the invalid ${active.omitted.join(", ")}`,
           ]),
       ...(facts.speakers === "off" ? ["no speaker Pod was found, so every node is assumed to run one"] : []),
     ],
@@ -181,7 +181,7 @@ function explainAllocation(
   if ((service.loadBalancerClass ?? "") !== loadBalancerClass) {
     const serviceClass = service.loadBalancerClass ?? "none"
     const reasons = [
-      `its load-balancer class is ${serviceClass}, but the controller's is ${loadBalancerClass || "none"}`,
+      `the Service's loadBalancerClass is ${serviceClass}, but the controller's is ${loadBalancerClass || "none"}`,
     ]
     return { state: "not-decided", reasons, pools: [] }
   }
@@ -201,10 +201,7 @@ function explainAllocation(
   })
 }
 
-/**
- * Describes for each pool whether it could give the Service a new address. The pools are in the order in which the allocator
- * tries them.
- */
+/** Describes whether each pool could give the Service a new address, in the order in which the allocator tries them. */
 function explainPools(service: ServiceFacts, pools: ReadonlyMap<string, Pool>, reasons: readonly AllocationReason[]) {
   const { pinned, open } = rankPoolsForAutoAssignment(service, pools)
   const tried = [...pinned, ...open]
@@ -312,10 +309,7 @@ const listDownSessions = (
 const describeDownSession = ({ peer, state, lastError }: ReportedBgpSession): string =>
   `BGP session to ${peer} is down (state ${state})${lastError === "" ? "" : `: ${lastError}`} (troupe status bgp ${peer})`
 
-/**
- * Explains why one node does or does not announce by layer 2. Leaves out the election result, which is printed once for all
- * nodes.
- */
+/** Explains why a node does or does not announce by layer 2, apart from the election result. */
 function describeLayer2Reasons(
   verdict: AnnouncementVerdict,
   isLeader: boolean,

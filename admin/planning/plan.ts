@@ -132,7 +132,7 @@ export function planManifestChanges(
     unchanged: changes.length - moving.length,
     notes: [
       ...(initialErrors.length > 0
-        ? ["the current pools are invalid and the active ones are unknown, so no address is predicted"]
+        ? ["addresses cannot be predicted because the cluster's IPAddressPools are invalid"]
         : []),
       ...(before.errors.length > 0
         ? ["the current configuration is invalid, so the current announcements are unknown"]
@@ -149,12 +149,12 @@ export function planManifestChanges(
 
 interface AppliedManifests {
   readonly objects: KubernetesObjectMap
-  /** One entry for each applied manifest, in order. Each holds the Kubernetes object that results from applying the manifest. */
+  /** The object that results from each applied manifest, in order. */
   readonly steps: readonly { readonly key: string; readonly object: JsonObject }[]
   readonly changes: readonly PlannedObjectChange[]
   readonly errors: readonly ManifestPlanError[]
   readonly notes: readonly string[]
-  /** Returns the MetalLB configuration at the point when the manifest of the object `key` has just been applied. */
+  /** Returns the MetalLB configuration right after the object `key` was applied. */
   readonly getConfigurationAfter: (key: string) => ClusterFacts["configuration"]
 }
 
@@ -189,7 +189,7 @@ function applyAll(
     steps.push({ key, object: next })
     if (!isCertain && getObjectAt(next, "spec")["ipFamilyPolicy"] === "PreferDualStack")
       notes.push(
-        `${formatKubernetesObjectId(id)}: no Service shows a second IP family, so the cluster is assumed to be single-stack`,
+        `${formatKubernetesObjectId(id)} prefers dual-stack, but the plan assumes a single-stack cluster because it found no second IP family`,
       )
   }
   const isConfiguration = (object: JsonObject) =>
@@ -208,9 +208,7 @@ function applyAll(
 const applyDefaults = (object: JsonObject, families: ClusterIpFamilies, before?: JsonObject): JsonObject =>
   object["kind"] === "Service" ? applyServiceDefaults(object, families, before) : object
 
-/**
- * Applies a Service manifest to the simulated cluster. The Service keeps the addresses that the simulation has assigned to it.
- */
+/** Applies a Service manifest to the simulation. The Service keeps its simulated addresses. */
 function applyService(
   allocation: AllocationSimulator,
   key: string,

@@ -60,7 +60,7 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
   const { node, synced, connection, configuration, gossip, counts, sessions, liveness, policies, witness } = status
   const configured = configuration.loaded
     ? configuration.stale
-      ? "invalid, the last valid one stays active"
+      ? "invalid (the last valid one stays active)"
       : "valid"
     : "not loaded yet"
   const up = sessions.filter(({ state }) => state === "established").length
@@ -84,16 +84,16 @@ export function describeSpeakerStatus(status: SpeakerStatus): string {
 
 function describeHeartbeats(interfaces: Readonly<Record<string, HeartbeatStatus>>): string[][] {
   const rows = Object.entries(interfaces).map(([name, { responsive, unresponsive }]) => {
-    if (responsive.length === 0) return ["heartbeats", `${name}: no other speaker answers; failover relies on gossip`]
+    if (responsive.length === 0) return ["heartbeats", `no speaker answers on ${name}, so failover relies on gossip`]
     const missing = unresponsive.length === 0 ? "" : `; no answer from ${unresponsive.join(", ")}`
     return ["heartbeats", `${name}: monitors ${responsive.join(", ")}${missing}`]
   })
-  return rows.length > 0 ? rows : [["heartbeats", "no heartbeats received; failover relies on gossip"]]
+  return rows.length > 0 ? rows : [["heartbeats", "none received, so failover relies on gossip"]]
 }
 
 function describePolicies({ state, reason, claims }: ElectionPoliciesStatus): string {
   if (state === "off") return `policies are off: ${reason}`
-  return `policies are active; this node claims ${claims} addresses under the sticky policy`
+  return `policies are on, and this node claims ${claims} addresses under the policy sticky`
 }
 
 function describeWitness({ displayUrl, up, claims, conflicts, yielded }: SplitBrainWitnessStatus): string {

@@ -35,7 +35,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
   if (forbidden.length > 0)
     yield createMigrationFinding(
       "first",
-      "your rights",
+      "RBAC permissions",
       `You lack the permission to ${forbidden.join(", ")}. Install as a cluster administrator.`,
     )
   const level = asStringMap(
@@ -48,7 +48,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield createMigrationFinding(
       "first",
       `Namespace ${installNamespace}`,
-      `its Pod Security level is ${level}, and speakers need hostNetwork`,
+      `The Pod Security level ${level} forbids hostNetwork, which the speakers need.`,
       `kubectl label --overwrite namespace ${installNamespace} ${podSecurity}=privileged`,
     )
   for (const node of listKind("Node")) {
@@ -68,7 +68,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield createMigrationFinding(
       "different",
       `a load balancer in ${installed.namespace}`,
-      "MetalLB or Troupe is already installed. Check the migration first",
+      "MetalLB or Troupe is already installed. Check the migration first:",
       "troupe migrate check",
     )
   yield* checkClusterEnvironment(objects)
@@ -85,7 +85,7 @@ export function* checkBeforeInstall({ objects, version, forbidden }: PreInstallF
     yield createMigrationFinding(
       "different",
       cni,
-      "if this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected",
+      "If this CNI uses BGP, Troupe cannot peer with the same router from the same address. Layer 2 is not affected.",
     )
   if (installed === undefined) yield* checkHostPorts(listKind("Pod"))
 }

@@ -58,7 +58,7 @@ async function addStatusPages(
     const answer =
       page > maxStatusPages ? undefined : await transport.get(`/debug/status?continue=${encodeURIComponent(next)}`)
     if (answer === undefined || "failure" in answer || answer.status !== 200)
-      return [`${name}: the collected status is incomplete: the Services from ${next} on are missing`]
+      return [`${name}: the collected status lacks the Services from ${next} onward`]
     files[`status-${page}.json`] = body = answer.body
   }
 }
@@ -88,7 +88,10 @@ export async function collectDaemonDebugFiles({
     }
     if (isReachable) return { files, failures: [...gaps, ...(await addStatusPages(files, name, transport))] }
   }
-  return { files: {}, failures: failures.length > 0 ? failures : [`${name}: no connection is available`] }
+  return {
+    files: {},
+    failures: failures.length > 0 ? failures : [`${name}: there is no way to connect to this daemon`],
+  }
 }
 
 /** Connects to a daemon's debug socket on this machine. */
@@ -147,7 +150,7 @@ export const createPodProxyTransport = (
     try {
       return { status: 200, body: (await readStreamTail(opened.value, bodyLimitBytes)).text }
     } catch {
-      return { failure: "the response was interrupted" }
+      return { failure: "the daemon's response ended unexpectedly" }
     }
   },
 })

@@ -1,6 +1,4 @@
-/**
- * The length limits for secrets that are searched for in the archive's files. Shorter and longer secrets are not searched for.
- */
+/** Only secrets within these length limits are searched for in the archive's files. */
 const minLength = 6
 const maxLength = 8 * 1024
 const lineOfKey = 24
@@ -15,9 +13,7 @@ const maxPerPrefix = 16
 export class SecretScrubber {
   /** The secret strings to remove, grouped by their first characters. Each group is sorted longest first. */
   readonly #needles = new Map<string, string[]>()
-  /**
-   * A filter that holds the hash of the first three characters of each secret. It lets the search skip most positions in a text.
-   */
+  /** Marks the hash of each secret's first three characters, so that the search can skip most positions in a text. */
   readonly #prefixHashes = new Uint8Array(1 << 16)
   #skipped = 0
 

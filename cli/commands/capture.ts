@@ -111,7 +111,7 @@ function selectSpeakers(daemons: readonly Daemon[], nodes: string | undefined): 
   const unknown = names.find((name) => !speakers.some((speaker) => speaker.name === name))
   if (unknown !== undefined)
     throw new UserError(
-      `--nodes ${unknown}: no speaker runs on this node. Available: ${speakers.map(({ name }) => name).join(", ")}`,
+      `--nodes lists ${unknown}, which runs no speaker. Available: ${speakers.map(({ name }) => name).join(", ")}`,
     )
   return speakers.filter(({ name }) => names.includes(name))
 }

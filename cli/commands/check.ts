@@ -34,7 +34,7 @@ const wanted: readonly ApiResourceCollection[] = [
   { ...configMapCollection("kube-system"), fieldSelector: "metadata.name=kube-proxy" },
 ]
 
-/** The resources, as [API group, resource], that the user must be allowed to create in order to install Troupe. */
+/** The [API group, resource] pairs that the user must be allowed to create to install Troupe. */
 const created = [
   ["", "namespaces"],
   ["apps", "daemonsets"],

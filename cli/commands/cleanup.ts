@@ -29,10 +29,7 @@ interface Leftover {
 
 const isOwn = (name: unknown): boolean => asString(name).startsWith(`${apiGroup}/`)
 const leaseName = "troupe-controller"
-/**
- * If the controller's Lease has not been renewed for this long, no controller is running. A running leader renews the Lease
- * every few seconds.
- */
+/** If the controller's Lease is older than this, no controller is running. The leader renews it every few seconds. */
 const staleMs = 60_000
 
 /**

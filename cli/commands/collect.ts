@@ -137,7 +137,7 @@ async function collectAll(
     errors.push(`${name} was omitted because the archive has reached --max-size`)
   const { skipped } = context.scrubber
   if (skipped > 0)
-    errors.push(`${skipped} possible secrets were redacted where they were found, but copies in other files may remain`)
+    errors.push(`${skipped} possible secrets were redacted, but other files were not searched for copies of them`)
   if (errors.length > 0) await archive.addLast("errors.txt", context.scrubber.clean(`${errors.join("\n")}\n`))
 }
 
@@ -247,7 +247,7 @@ const createSecretRecorder =
 
 function listLabDaemons({ errors }: CollectContext, directory: string): readonly DaemonWithDebugTransports[] {
   const sockets = listFiles(directory, ".debug.sock")
-  if (sockets.length === 0) errors.push(`daemons: no lab runs in ${directory}`)
+  if (sockets.length === 0) errors.push(`daemons: no debug socket was found in the lab directory ${directory}`)
   return sockets.map((file) => ({
     name: getSocketName(file),
     transports: [createDebugSocketTransport(`${directory}/${file}`)],

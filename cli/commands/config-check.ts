@@ -71,8 +71,8 @@ export async function runConfigCheckCommand(options: ConfigCheckOptions): Promis
     for (const finding of whole.findings) printError(describeFinding(finding))
     throw new UserError(
       filename.length === 0
-        ? `the cluster has no ${metallbApiGroup} resource in namespace ${installNamespace}: nothing was checked. Use --troupe-namespace for another namespace.`
-        : `no ${metallbApiGroup} resource in ${filename.join(", ")}${describeKinds(parsed.manifests)}: nothing was checked`,
+        ? `No ${metallbApiGroup} resources found in namespace ${installNamespace}. Use --troupe-namespace for another namespace.`
+        : `No ${metallbApiGroup} resources found in ${filename.join(", ")}${describeKinds(parsed.manifests)}.`,
     )
   }
   if (isStructuredOutput(output)) printJsonOrYaml(output, whole)

@@ -51,7 +51,7 @@ export async function runDrainCommand(nodeName: string | undefined, options: Dra
     if (isStructuredOutput(options.output)) printJsonOrYaml(options.output, shown)
     else print(describeDrainStatus(shown))
     if (options.wait !== true || isDone(status)) return exitCode.ok
-    printError(`troupe: Timed out after ${options.timeout}. The operation continues.`)
+    printError(`troupe: Timed out after ${options.timeout}. The ${action === "undo" ? "undrain" : "drain"} continues.`)
     return exitCode.failed
   })
 }

@@ -96,7 +96,7 @@ function isServed({ allocation, announcements }: ServiceExplanation): boolean {
   return allocation.state !== "assigned" || isAnnounced
 }
 
-/** Asks the speakers behind --socket, and those of the selected local lab, for their status of one Service. */
+/** Fetches one Service's status from the speakers at the --socket paths and from those of the selected lab. */
 async function querySpeakers(options: ExplainCommandOptions, service: string): Promise<readonly Answer[]> {
   const { socket = [], state } = options
   const named = socket.map((path): Daemon => ({ name: path, at: path }))

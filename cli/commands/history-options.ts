@@ -10,7 +10,7 @@ import {
 /** Adds `troupe history` and `troupe history replay`. */
 export function addHistoryCommand(program: TroupeCommand, exit: (code: number) => void): void {
   const history = addServiceFilterOptions(addDaemonSelectionOptions(program.command("history [target...]")))
-    .description("Show past assignments, fail-overs and session changes")
+    .description("Show past address assignments, failovers and BGP session changes")
     .option("--since <duration>", "Only entries newer than a duration (90s, 15m, 7d) or a time (see --at)", "24h")
     .option("--at <time>", 'Show the announcements at this time: "2026-12-17 03:12", local or with an offset')
     .option("--follow", "Keep printing new entries")
@@ -32,7 +32,7 @@ Exit code: 0 every daemon responded; 1 a daemon did not.`)
       ),
     )
   addDaemonSelectionOptions(history.command("replay [files...]"))
-    .description("Recompute recorded decisions, and show any that now differ")
+    .description("Recompute past allocations and announcements, and show differences")
     .addOption(createOutputOption())
     .notes(`
 The daemons record the inputs of each decision. This command recomputes from them which address a Service gets and which node

@@ -61,7 +61,7 @@ function replayRecording({ name, entries }: HistoryRecording): DecisionReplayRes
     // Replaying failed, so the history file was either written by an incompatible Troupe version or edited.
     const { version } = entries.findLast((entry) => entry.type === "started") ?? { version: "unknown" }
     throw new UserError(
-      `${name}: cannot read the recorded decision inputs (written by version ${version}): ${describeSystemError(thrown)}`,
+      `Cannot replay the history of ${name}, written by Troupe version ${version}: ${describeSystemError(thrown)}`,
     )
   }
 }
@@ -76,5 +76,5 @@ function describeNow(now: DecisionReplayDifference["now"]): string {
   if ("type" in now) return describeHistoryEntry(now)
   if (now.kind === "release") return "releases the Service's addresses before assigning new ones"
   const description = now.kind === "assign" ? now.addresses.join(", ") : now.families.join(" and ")
-  return `requests ${description} from pool ${now.pool}, which the recorded decision did not`
+  return `requests ${description} from pool ${now.pool}, unlike the recorded decision`
 }

@@ -105,7 +105,7 @@ function printHistoricalState(
   const incomplete = responses.filter(({ history: { completeSinceMs = 0 } }) => completeSinceMs > atMs)
   for (const { history } of incomplete)
     printError(
-      `troupe: ${history.name} has a complete history only since ${formatLocalTime(history.completeSinceMs ?? 0)}`,
+      `troupe: The history of ${history.name} is incomplete before ${formatLocalTime(history.completeSinceMs ?? 0)}`,
     )
   if (isStructuredOutput(output)) printJsonOrYaml(output, { ...state, addresses: Object.fromEntries(state.addresses) })
   else print(describePastAnnouncements(state))

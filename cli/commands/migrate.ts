@@ -28,9 +28,7 @@ export async function runMigrateConfigMapCommand(options: MigrateConfigMapOption
   return exitCode.ok
 }
 
-/**
- * Formats resources as Kubernetes' tools do: with sorted keys, unindented lists, and quotes where YAML 1.1 needs them.
- */
+/** Formats resources as Kubernetes' tools do: sorted keys, unindented lists, and quotes where YAML 1.1 needs them. */
 export function formatResourcesYaml(resources: readonly JsonObject[]): string {
   const style = { sortMapEntries: true, indentSeq: false, lineWidth: 0, aliasDuplicateObjects: false } as const
   const documents = resources.map((resource) => `${stringify(resource, { ...style, version: "1.1" })}---\n`)

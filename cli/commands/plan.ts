@@ -43,8 +43,7 @@ export async function runPlanCommand(options: PlanCommandOptions): Promise<numbe
   const files = await loadManifests(options.filename, options.recursive ?? false)
   const { manifests, namespace: fileNamespace = defaultTroupeNamespace } = files
   throwFirst([...files.errors, ...files.unrendered])
-  if (manifests.length === 0)
-    throw new UserError(`no object in ${options.filename.join(", ")}: there is nothing to plan`)
+  if (manifests.length === 0) throw new UserError(`No Kubernetes objects found in ${options.filename.join(", ")}.`)
   // Prefer the namespace in which Troupe runs to the one in the files, because Troupe ignores resources in other namespaces.
   const state = options.state && (await readState(options.state))
   const installNamespace =
@@ -126,7 +125,7 @@ function describePlan({ valid, objects, errors, services, unchanged, notes }: Ma
     ({ object, change }) => `${sign[change]} ${object}${change === "none" ? " (unchanged)" : ""}`,
   )
   if (errors.length > 0) {
-    lines.push("", "Invalid. The last valid configuration stays active.")
+    lines.push("", "These objects are invalid, so the last valid configuration stays active:")
     for (const { object, field, text } of errors)
       lines.push(`  ${object}${field === undefined ? "" : `, ${field}`}: ${text.replaceAll("\n", "\n    ")}`)
   }

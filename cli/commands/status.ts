@@ -43,9 +43,7 @@ interface Report {
 
 const readOnlyHint = "\n`troupe get` and `troupe status bgp --objects` work without port forwarding."
 
-/**
- * Fetches the status of the selected speakers and passes it to `use`, with an error message for each one that did not respond.
- */
+/** Calls `use` with the statuses of the selected speakers, and an error message for each one that did not respond. */
 const withSpeakers = <T>(
   options: StatusCommandOptions,
   use: (answers: SpeakerStatuses["answers"], errors: readonly string[]) => T | Promise<T>,
@@ -200,7 +198,7 @@ export async function runStatusBgpCommand(peer: string | undefined, options: Sta
     }
     if (peer !== undefined && views.length === 0) {
       const nodes = responses.map(({ status }) => status.node).join(", ")
-      throw new UserError(`there is no BGP session with a peer ${peer} on ${nodes}`)
+      throw new UserError(`No BGP session to peer ${peer} found on ${nodes}.`)
     }
     const nowMs = Date.now()
     const problems = responses.flatMap(({ status: { node, problem } }) =>

@@ -19,10 +19,7 @@ export interface MigrationBehaviorCheckInput {
   readonly usesBuiltInBgp: boolean
 }
 
-/**
- * A behavior of the installed MetalLB version that is different in Troupe. The version numbers come from MetalLB's release
- * notes.
- */
+/** A behavior that differs between the installed MetalLB version and Troupe, according to MetalLB's release notes. */
 interface BehaviorChange {
   readonly isApplicable: boolean
   readonly impact: MigrationImpactCategory
@@ -39,7 +36,7 @@ export function* checkMigrationBehaviorChanges(input: MigrationBehaviorCheckInpu
     yield createMigrationFinding(
       "unknown",
       `MetalLB ${installed.version}`,
-      "This check knows the differences from Troupe only for MetalLB 0.13 to 0.16.",
+      "This check covers behavior changes only for MetalLB 0.13 to 0.16.",
     )
   const wasLabelIgnored = isInstallationOlderThan(installed, "0.14.0") || ignoresExcludeLabel(speaker.before)
   const settingsAfter = speaker.after ?? speaker.before
@@ -100,7 +97,7 @@ function listBehaviorChanges(
       impact: "first",
       kind: "Node",
       names: selectNames(nodes, ({ labels }) => excludeFromLoadBalancersLabel in labels),
-      text: `Your MetalLB ignores the label ${excludeFromLoadBalancersLabel}, and Troupe would not. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
+      text: `Your MetalLB ignores the label ${excludeFromLoadBalancersLabel}, but Troupe does not announce from nodes that have it. Remove the label, or give the speakers --ignore-exclude-lb (Helm value speaker.ignoreExcludeLB=true).`,
     },
     {
       isApplicable: isInstallationOlderThan(installed, "0.13.10"),
@@ -152,7 +149,7 @@ function listBehaviorChanges(
       impact: "different",
       kind: "IPAddressPool",
       names: selectNames(pools, ({ spec }) => spec.serviceAllocation !== undefined && spec.autoAssign !== false),
-      text: "A released address is retained for its last Service. If this pool has only retained addresses left, a new Service gets an address of the next pool (docs/backup.md).",
+      text: "Troupe retains a released address for the Service that had it. If this pool has only retained addresses left, a new Service gets one from the next pool (docs/backup.md).",
     },
     {
       isApplicable: !wasFrr && bgpAdvertisements.some(({ spec }) => !spec.localPref),

@@ -32,7 +32,7 @@ export interface MigrationCheckResult {
   readonly findings: readonly MigrationFinding[]
   /** True if it is safe to migrate now: the user has nothing to fix beforehand, and no setting or object would be lost. */
   readonly ready: boolean
-  /** The next command to run, or instructions in several lines. */
+  /** The next step of the migration: a command, or instructions. */
   readonly next: string
 }
 
@@ -91,7 +91,7 @@ function* checkInstallation(
     yield createMigrationFinding(
       "first",
       `Namespace ${namespace}`,
-      "Troupe's manifests use the namespace metallb-system. Change them to this namespace, or two load balancers would run.",
+      `Troupe's manifests install into metallb-system. Change their namespace to ${namespace}, or Troupe would run alongside MetalLB.`,
     )
   const facts = buildClusterFacts(createKubernetesObjectMap(objects, namespace), namespace)
   const serviceCount = objects.filter((object) => getObjectAt(object, "spec")["type"] === "LoadBalancer").length
@@ -139,9 +139,7 @@ function* checkBgpBackend({ bgp }: MetallbOrTroupeInstallation, kept: KeptFrr | 
 
 type KeptFrr = "frr" | "frr-k8s"
 
-/**
- * Returns the FRR backend that stays in use after the migration, if any. FRR stays only if the Helm values enable it explicitly.
- */
+/** Returns the FRR backend that remains after the migration, if any. The Helm values must enable it explicitly. */
 function findKeptFrr(release: HelmRelease | undefined): KeptFrr | undefined {
   const values = release?.values
   if (getObjectAt(values, "frrk8s")["external"] === true) return "frr-k8s"
@@ -263,7 +261,7 @@ function describeNextStep(
     ].join("\n")
   // Troupe's plain manifests use other object names than the chart, so applying them would start a second load balancer.
   if (by === "chart" || typeof by === "object")
-    return `Replace MetalLB's chart with ${chart} where it is rendered.\nKeep the release name. For a subchart, use the alias metallb.`
+    return `Make your deployment tool use ${chart} instead of MetalLB's chart.\nKeep the release name. For a subchart, use the alias metallb.`
   return by === "operator"
     ? "Set the controller and speaker images in the operator (docs/from-metallb.md)."
     : `kubectl apply -f troupe-${version}.yaml`

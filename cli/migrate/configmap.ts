@@ -38,7 +38,7 @@ export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Resul
     const resources = convertLegacyConfigToResources(section, installNamespace, names)
     const unknown = section.listUnreadKeys()
     if (resources.length === 0) {
-      const instead = unknown.length === 0 ? "" : `, only the unknown keys ${unknown.join(", ")}`
+      const instead = unknown.length === 0 ? "" : ` (unknown keys: ${unknown.join(", ")})`
       return err(`the configuration has no peers and no address-pools${instead}`)
     }
     const objects = createKubernetesObjectMap(resources, installNamespace)
@@ -48,7 +48,7 @@ export function convertLegacyConfigMap(text: string, isDataOnly: boolean): Resul
     )
     if (duplicate)
       return err(
-        `two entries would become ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
+        `two entries of the ConfigMap would both become ${formatKubernetesObjectId(getKubernetesObjectId(duplicate, installNamespace))}. Rename one of them.`,
       )
     const { configuration, unreadable } = buildClusterFacts(objects, installNamespace)
     const [refused] = unreadable

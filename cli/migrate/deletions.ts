@@ -6,10 +6,7 @@ import type { HelmRelease } from "./release.ts"
 
 const roles = /(:controller|:speaker|-controller|-pod-lister|-prometheus|-metrics-reader)$/
 
-/**
- * Patterns by kind for the names of objects that both MetalLB's chart and Troupe's chart render. The upgrade keeps these
- * objects.
- */
+/** Name patterns, by kind, of the objects that exist in both MetalLB's and Troupe's chart. The upgrade keeps them. */
 const replacedNames: Readonly<Record<string, RegExp>> = {
   ClusterRole: roles,
   ClusterRoleBinding: roles,
@@ -28,9 +25,7 @@ const replacedNames: Readonly<Record<string, RegExp>> = {
   ValidatingWebhookConfiguration: /^metallb-webhook-configuration$/,
 }
 
-/**
- * Matches the template files of MetalLB's charts 0.13 to 0.16. Any other template was added by the user to a copy of the chart.
- */
+/** Matches the templates of MetalLB's charts 0.13 to 0.16. Any other template was added by the user. */
 const upstreamTemplates =
   /^charts\/(crds|frr-k8s)\/|^templates\/(controller|exclude-l2-config|networkpolicy|podmonitor|prometheusrules|psp|rbac|service-accounts|servicemonitor|speaker|webhooks)\.yaml$/
 
@@ -57,7 +52,7 @@ export function* checkHelmUpgradeDeletions(
     yield createMigrationFinding(
       "first",
       `Helm release ${name}`,
-      `MetalLB is a subchart of the chart ${chart}. Change that dependency. Do not upgrade the release to Troupe's chart itself, ` +
+      `MetalLB is a subchart of the chart ${chart}. Replace that dependency with Troupe. Do not upgrade the release directly to Troupe's chart, ` +
         `because Helm would drop the values under "${subchartPath.join(".")}"${atRisk && ` and delete ${atRisk}`}.`,
     )
   }

@@ -35,7 +35,7 @@ export function* checkClusterEnvironment(objects: readonly JsonObject[]): Iterab
     yield createMigrationFinding(
       "first",
       "kube-proxy",
-      "It runs in IPVS mode without strictARP, so every node answers ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy",
+      "IPVS mode without strictARP makes every node answer ARP for every address. Set ipvs.strictARP to true in ConfigMap kube-system/kube-proxy, and restart kube-proxy.",
       "kubectl -n kube-system edit configmap kube-proxy",
     )
 
@@ -49,7 +49,7 @@ export function* checkClusterEnvironment(objects: readonly JsonObject[]): Iterab
     yield createMigrationFinding(
       "different",
       `nodes at ${[...clouds].join(", ")}`,
-      "Cloud networks drop ARP for addresses that they did not assign. Layer 2 mode works with neither MetalLB nor Troupe.",
+      "Layer 2 mode does not work, with MetalLB or Troupe, because cloud networks drop ARP for addresses that they did not assign.",
     )
   const wireless = layer2.flatMap((advertisement) =>
     asArray(getObjectAt(advertisement, "spec")["interfaces"]).filter((device) => asString(device).startsWith("wl")),

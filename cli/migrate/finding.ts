@@ -12,9 +12,7 @@ export type MigrationImpactCategory = (typeof migrationImpactCategories)[number]
 /** One result of `troupe migrate check` or `troupe check --pre`. */
 export interface MigrationFinding {
   readonly impact: MigrationImpactCategory
-  /**
-   * The object or setting that the finding is about, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`.
-   */
+  /** The affected object or setting, such as `ConfigMap metallb-system/bgpextras` or `value speaker.frr.enabled`. */
   readonly subject: string
   /** The explanation, in one or two sentences. */
   readonly text: string
@@ -22,7 +20,7 @@ export interface MigrationFinding {
   readonly command?: string
 }
 
-/** Creates one result of `troupe migrate check` or `troupe check --pre`. `command` is an optional fix for the problem. */
+/** Creates a `MigrationFinding`. `command` is an optional fix. */
 export const createMigrationFinding = (
   impact: MigrationImpactCategory,
   subject: string,

@@ -51,10 +51,7 @@ export const findDaemonContainer = (workload: JsonObject, component: MetallbComp
     ? listContainers(workload).find(({ name }) => name === component || name === `metallb-${component}`)
     : undefined
 
-/**
- * Returns true if the installed version is older than `otherVersion`, such as `0.14.9`. Returns false if the image tag is not a
- * version number.
- */
+/** Returns true if the installed version is older than `otherVersion`. Returns false if the image tag is not a version. */
 export function isInstallationOlderThan({ version }: MetallbOrTroupeInstallation, otherVersion: string): boolean {
   const number = /^v?(\d+\.\d+\.\d+)/.exec(version)?.[1]
   return number !== undefined && number.localeCompare(otherVersion, "en", { numeric: true }) < 0

@@ -71,9 +71,8 @@ function decodeRecord(data: string): JsonObject {
 }
 
 /**
- * Removes the Helm values that are probably just defaults of MetalLB's chart, if Troupe's chart has a different default. For a
- * subchart, Helm stores the user's values merged with the defaults, so the two cannot be told apart. Treating such a value as
- * unset can cause a false warning, but never hides a real change.
+ * Unsets the Helm values that probably came from the defaults of MetalLB's chart, where Troupe's defaults differ. For a subchart,
+ * Helm does not record which values the user set. A wrong guess can cause a false warning, but hides no change.
  */
 function withoutChangedDefaults(values: JsonObject): JsonObject {
   const { metricsPort } = getObjectAt(values, "prometheus")

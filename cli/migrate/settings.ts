@@ -17,10 +17,7 @@ export type DaemonFlagsAndEnv = ReadonlyMap<string, string>
 
 const flags = { controller: controllerFlags, speaker: speakerFlags }
 
-/**
- * Returns the definition of the daemon flag that `setting` names, as `--flag` or as environment variable. Returns undefined if
- * Troupe has no such flag.
- */
+/** Returns Troupe's flag definition for a `--flag` or its environment variable, or undefined if there is none. */
 export const findDaemonFlag = (component: MetallbComponent, setting: string) =>
   flags[component].find(({ name, alias, env }) => [`--${name}`, `--${alias}`, env].includes(setting))
 

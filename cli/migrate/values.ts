@@ -11,7 +11,7 @@ export function formatHelmSetOption({ subchartPath }: HelmRelease, key: string, 
   return `--set ${/^[\w./=-]+$/.test(assignment) ? assignment : `'${assignment.replaceAll("'", "'\\''")}'`}`
 }
 
-/** Lists the values that Troupe's chart rejects or ignores, by the rules of its `refusals/values.yaml` and `NOTES.txt`. */
+/** Reports the Helm values that Troupe's chart rejects or ignores. Mirrors the chart's own checks. */
 export function* checkHelmValues(release: HelmRelease): Iterable<MigrationFinding> {
   const { values } = release
   const reportRejected = (key: string, text: string, replacement: string) =>

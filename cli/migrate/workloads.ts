@@ -42,8 +42,7 @@ export function readWorkloadsToMigrate(
         getObjectAt(object, "metadata")["namespace"] === namespace &&
         findDaemonContainer(object, component) !== undefined,
     )
-    // Prefer a container whose spec mentions MetalLB. Other workloads in the namespace may also have a container named
-    // "controller".
+    // Prefer a container whose spec mentions MetalLB, because other workloads may also have one named "controller".
     const live =
       candidates.find((object) => /metallb/i.test(JSON.stringify(findDaemonContainer(object, component)))) ??
       candidates[0]
@@ -68,10 +67,7 @@ export function readWorkloadsToMigrate(
   })
 }
 
-/**
- * Matches the flags and environment variables that this check ignores. Either they do not affect addresses or announcements, or
- * another check reports them.
- */
+/** Matches the flags and environment variables that affect neither addresses nor announcements, or have their own check. */
 const harmlessSettings =
   /^(--(port|host|log-level|tls-min-version|tls-cipher-suites|health-probe-port|pprof-bind-address|bgp-debounce-timeout|frrk8s-namespace)|METALLB_(BGP_TYPE|ML_SECRET_KEY)|FRR_\w+|GO[A-Z]+)$/
 
@@ -156,7 +152,7 @@ export function* checkLostPodSpecFields(
       yield createMigrationFinding(
         "first",
         `${component} ${field}`,
-        `The upgrade removes your setting. Add it to Troupe's ${release ? "values" : "manifests"}.`,
+        `The upgrade removes your customization of this field. Add it to Troupe's ${release ? "values" : "manifests"}.`,
       )
 }
 
@@ -193,6 +189,6 @@ export function* checkResourceLimits(
     yield createMigrationFinding(
       "unknown",
       `${component} CPU limit`,
-      `Whether a limit of ${asString(cpu)} is enough depends on the node's CPU. Throttling delays start-up and failover.`,
+      `The limit of ${asString(cpu)} may be too low on a slow node. CPU throttling delays startup and failover.`,
     )
 }

@@ -11,7 +11,6 @@ interface GrafanaPanelQuery {
 
 export interface GrafanaPanelSpec {
   readonly title: string
-  /** The panel's description in Grafana. */
   readonly description: string
   /** The panel type: one number per series (`now`), one row per series (`table`), or a time series (`graph`). */
   readonly shows: "now" | "table" | "graph"
@@ -161,7 +160,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "ARP and NDP frames dropped",
-        description: "Frames that are malformed, or that use this node's MAC as their source.",
+        description:
+          "ARP and NDP frames that were dropped because they are malformed or have the node's own MAC as their source.",
         shows: "graph",
         queries: defineQuery("sum by (reason) (rate(troupe_layer2_frames_dropped_total[5m]))", "{{reason}}"),
         unit: "pps",
@@ -227,7 +227,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "API server responses",
-        description: "By HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
+        description:
+          "API server responses by HTTP status. An occasional 409 is normal. 403 means that a role lacks a permission.",
         shows: "graph",
         queries: defineQuery("sum by (code) (rate(rest_client_requests_total[5m]))", "{{code}}"),
         unit: "reqps",
@@ -265,7 +266,8 @@ export const grafanaDashboardRows: readonly GrafanaDashboardRow[] = [
       },
       {
         title: "Event loop lag, 99th percentile",
-        description: "The lag of the main thread. Packets are handled in other threads and are not delayed by it.",
+        description:
+          "The event loop lag of each daemon's main thread. It does not delay packets, which other threads handle.",
         shows: "graph",
         queries: defineQuery(
           "nodejs_eventloop_lag_p99_seconds * on (instance) group by (instance) (troupe_actors)",

@@ -93,7 +93,7 @@ function createApt(architecture: Architecture): { readonly download: (name: stri
         fs.writeFileSync(uriFile, apt(lists, "download", "--print-uris", name))
       }
       const listed = /^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})/m.exec(fs.readFileSync(uriFile, "utf8"))
-      if (!listed?.[1]) throw new Error(`apt has no package ${name} for ${architecture}`)
+      if (!listed?.[1]) throw new Error(`apt cannot find the package ${name} for ${architecture}`)
       const file = path.join(directory, listed[1])
       const isIntact = () => fs.existsSync(file) && hash("sha256", fs.readFileSync(file)) === listed[2]
       if (!isIntact()) apt(directory, "download", name)

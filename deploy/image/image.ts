@@ -61,10 +61,7 @@ export async function buildContainerImage(
   return { file, name, digest: await writeOciArchive(file, name, images) }
 }
 
-/**
- * The capabilities that a Pod can grant the speaker: for passive BGP, route import, packet sockets and real-time
- * priority.
- */
+/** The Linux capabilities that the speaker can use for passive BGP, route import, packet sockets and real-time priority. */
 const capabilities = { netBindService: 10, netAdmin: 12, netRaw: 13, sysNice: 23 }
 
 /** Returns the files of the image layer that holds Node.js and its shared libraries. This layer seldom changes. */

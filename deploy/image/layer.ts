@@ -20,7 +20,7 @@ export type ImageLayerFile =
 export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<Buffer> {
   const entries = new Map<string, ImageLayerFile>()
   for (const file of files) {
-    if (entries.has(file.path)) throw new Error(`two files of the image are called ${file.path}`)
+    if (entries.has(file.path)) throw new Error(`two files in the image layer have the same path ${file.path}`)
     entries.set(file.path, file)
   }
   for (const { path: name } of files) {
@@ -48,15 +48,14 @@ export async function buildLayerTar(files: readonly ImageLayerFile[]): Promise<B
   }
   pack.finalize()
   const archive = await buffer(pack)
-  // Write the capability bytes over their placeholders. The tar library would encode them as UTF-8, which corrupts bytes above
-  // 0x7f.
+  // Insert the capability bytes now, because the tar library would corrupt bytes above 0x7f by encoding them as UTF-8.
   for (const [placeholder, bytes] of capabilities) bytes.copy(archive, archive.indexOf(placeholder))
   return archive
 }
 
 /**
- * Encodes the extended attribute `security.capability`, version 2 (capabilities(7)). The capabilities are permitted but not
- * effective, because the effective bit would prevent the start in a container that lacks one of them.
+ * Encodes the extended attribute `security.capability`, version 2 (capabilities(7)). The effective bit stays clear. Otherwise,
+ * the binary could not start in a container that lacks one of the capabilities.
  */
 function encodeFileCapabilities(capabilities: readonly number[]): Buffer {
   const bytes = Buffer.alloc(20)

@@ -2,7 +2,7 @@ import { SourceMap, type SourceMapPayload } from "node:module"
 import path from "node:path"
 import { isLoggerOrRuntimeSourceFile } from "../../daemon/log-caller.ts"
 
-/** Matches at the column that V8 reports for the calls `log.info(…)` and `log[level](…)`. */
+/** Matches the log calls `log.info(…)` and `log[level](…)`, at the column that a V8 stack trace reports. */
 const logCall = /\b(?:debug|info|warn|error)\(|(?<=\])\(/g
 
 const isCaller = (source: string) =>

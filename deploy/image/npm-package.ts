@@ -31,7 +31,7 @@ export async function fetchNpmFiles(
     const args = ["pack", `${packageName}@${version}`, "--silent", "--prefer-offline", "--pack-destination", directory]
     execFileSync("npm", args, { cwd: project, stdio: ["ignore", "ignore", "inherit"] })
     if (!isIntact())
-      throw new Error(`${packageName} ${version}: the download does not match the checksum in package-lock.json`)
+      throw new Error(`the download of ${packageName}@${version} does not match the checksum in package-lock.json`)
   }
   return extractFromTar(gunzipSync(fs.readFileSync(archive)), (file) => file.replace(/^package\//, ""), filePaths)
 }
@@ -60,7 +60,7 @@ export async function extractFromTar(
   return new Map(
     filePaths.map((name) => {
       const content = files.get(links.get(name) ?? name)
-      if (content === undefined) throw new Error(`the package does not contain the file ${name}`)
+      if (content === undefined) throw new Error(`the tar archive does not contain the file ${name}`)
       return [name, content]
     }),
   )

@@ -19,17 +19,14 @@ const mainFile = `/${bundleDirectory}/main.mjs`
 export const imageLicensesFilePath = "usr/share/doc/troupe/copyright"
 
 /**
- * Limits V8's semi-spaces to 1 MB, which saves 6 MB in a speaker. A shebang line takes only one flag, and NODE_OPTIONS
- * is ignored (see README.md, "Rights").
+ * The Node.js command line. The flag shrinks V8's young heap, which saves 6 MB in a speaker. A shebang line takes only one flag,
+ * and NODE_OPTIONS is ignored (see README.md, "Rights").
  */
 const node = ["/bin/node", "--max-semi-space-size=1"] as const
 /** The image's entry point, for Pods without a `command`. */
 export const imageEntrypoint: readonly string[] = ["/start"]
 
-/**
- * The bundler's entry points. Each gets its own bundle, because loading fifty small shared chunks took a tenth of a speaker's
- * startup time.
- */
+/** The entry points. Each is bundled separately, because loading shared chunks slowed a speaker's startup by a tenth. */
 const entries = [
   "cli/main.ts",
   "daemon/programs/controller.ts",
@@ -143,9 +140,7 @@ function collectLicenses(project: string, inputs: readonly string[]): Buffer {
   return Buffer.from(texts.join("\n"))
 }
 
-/**
- * Downloads the native addon of koffi, the FFI library that Troupe uses for system calls. Its JavaScript is bundled separately.
- */
+/** Downloads the native addon of koffi, the FFI library for system calls. Its JavaScript is bundled separately. */
 export async function fetchKoffiFiles(project: string, { architecture }: OciPlatform): Promise<ImageLayerFile[]> {
   const arch = nodeJsArchitectureNames[architecture]
   const name = `@koromix/koffi-linux-${arch}`

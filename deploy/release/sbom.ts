@@ -8,10 +8,7 @@ interface Bom {
   readonly [field: string]: unknown
 }
 
-/**
- * Builds a CycloneDX SBOM of the npm and Debian packages. It has no timestamp or random serial number, so it is
- * reproducible.
- */
+/** Builds a reproducible CycloneDX SBOM of the npm and Debian packages, without a timestamp or random serial number. */
 export function buildSbom(project: string, debianFiles: readonly ImageLayerFile[]): string {
   const npm = ["sbom", "--omit=dev", "--package-lock-only", "--sbom-format=cyclonedx"]
   const sbom = JSON.parse(

@@ -118,7 +118,7 @@ export async function startKubeApiServer(binaries: ApiServerBinaries): Promise<K
 
 const createStartError = (directory: string): Error => {
   const lines = readFileSync(path.join(directory, "kube-apiserver.log"), "utf8").split("\n")
-  return new Error(`kube-apiserver does not start:\n${lines.slice(-12).join("\n")}`)
+  return new Error(`kube-apiserver failed to start. Its log ends with:\n${lines.slice(-12).join("\n")}`)
 }
 
 /** Copies the data directory while etcd is paused. Returns a function that replaces the directory with the copy. */

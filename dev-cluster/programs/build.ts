@@ -2,10 +2,7 @@ import { readFileSync, symlinkSync } from "node:fs"
 import path from "node:path"
 import { buildBinariesIfMainModule, getFastGoBuildFlags, createGoBinaryBuilder } from "./go-build.ts"
 
-/**
- * Builds Kubernetes and Helm from their Go modules, once per machine, into a cache. `node bin/with-node.mjs
- * dev-cluster/programs/build.ts` builds them and prints their directory.
- */
+/** The Kubernetes binaries to build from source. To build ahead of time, run this file with `node bin/with-node.mjs`. */
 
 const kubernetes = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet"] as const
 export type ClusterBinaryName = (typeof kubernetes)[number] | "helm" | "pause"

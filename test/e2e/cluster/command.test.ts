@@ -52,7 +52,7 @@ test("each invalid option gets a one-line error", async (t) => {
   for (const [args, message] of [
     [["--script", "tragedy"], /Unknown script "tragedy"/],
     [["--nodes", "many"], /--nodes takes a number from 1 to 9/],
-    [["--name", "../x"], /use lowercase letters, digits and dashes/],
+    [["--name", "../x"], /lowercase letters, digits and dashes/],
   ] as const) {
     const wrong = command(...args)
     t.is(await wrong.ended, 1)

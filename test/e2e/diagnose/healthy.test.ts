@@ -114,7 +114,7 @@ async function lastIsDead(t: ExecutionContext, lab: Lab): Promise<void> {
       /^43 Services were not fully tested because the network was not probed \(--no-probe\)/,
     ],
     [["diagnose", "--timeout", "1s"], 1, /--timeout was reached/],
-    [["diagnose", "-n", "nope"], 1, /there is no namespace nope/],
+    [["diagnose", "-n", "nope"], 1, /Namespace nope not found/],
     [
       ["status"],
       0,

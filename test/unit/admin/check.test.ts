@@ -37,7 +37,7 @@ test("blockers are listed", (t) => {
   const old = check([], 20, ["create daemonsets"])
   t.deepEqual(
     old.map(({ subject }) => subject),
-    ["Kubernetes 1.20", "your rights"],
+    ["Kubernetes 1.20", "RBAC permissions"],
   )
   t.regex(
     describePreInstallFindings(old),

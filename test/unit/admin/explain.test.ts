@@ -156,10 +156,10 @@ test("reasons that apply to both protocols are shown", (t) => {
   t.deepEqual(none.allocation.reasons, ["type is ClusterIP, not LoadBalancer"])
   t.deepEqual(none.announcements.nodes[0]?.layer2.reasons, ["the Service's type is ClusterIP, not LoadBalancer"])
   const other = explain(...machines, pool("a", ["10.0.0.0/24"]), service("web", { spec: { loadBalancerClass: "x/y" } }))
-  t.deepEqual(other.allocation.reasons, ["its load-balancer class is x/y, but the controller's is none"])
+  t.deepEqual(other.allocation.reasons, ["the Service's loadBalancerClass is x/y, but the controller's is none"])
   const broken = explain(...machines, pool("a", ["nonsense"]), web)
-  t.regex(broken.notes.join("\n"), /the last valid pools stay active because .* is invalid.*nonsense/)
-  t.regex(broken.notes.join("\n"), /the last valid one stays active.*without IPAddressPool a/)
+  t.regex(broken.notes.join("\n"), /keeps its last valid pools because .* is invalid.*nonsense/)
+  t.regex(broken.notes.join("\n"), /keep their last valid configuration.*without the invalid IPAddressPool a/)
 })
 
 test("with a partly invalid configuration, the active announcements are shown", (t) => {
@@ -173,7 +173,7 @@ test("with a partly invalid configuration, the active announcements are shown", 
   ]
   const stray = explain(...valid, peer("tor", { peerAddress: "nonsense" }))
   t.is(stray.announcements.layer2, leader)
-  t.regex(stray.notes.join("\n"), /predicted without BGPPeer tor/)
+  t.regex(stray.notes.join("\n"), /without the invalid BGPPeer tor/)
   // Only the speakers know the last valid version of an invalid pool.
   const [first = ""] = nodes
   const status = { node: first, serviceName: "web", serviceNamespace: "default" }

@@ -165,7 +165,7 @@ test("assumptions are listed as notes", (t) => {
   const broken = [...machines, wide, pool("b", ["10.0.0.0/30"]), web]
   t.regex(
     change(broken, peer("p")).notes.join("\n"),
-    /the current pools are invalid.*\n.*the current configuration is invalid/,
+    /IPAddressPools are invalid.*\n.*the current configuration is invalid/,
   )
   t.deepEqual(change([node("n1"), wide, web], peer("p")).notes, [
     "no speaker Pod was found, so every node is assumed to run one",

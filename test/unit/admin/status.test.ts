@@ -171,7 +171,7 @@ requires(linux)(
     t.deepEqual(json[0].routes.groups[0].sent, ["192.0.2.10/32"])
     const unknown = await troupe("status", "bgp", "other")
     t.is(unknown.code, 1)
-    t.is(unknown.error, "troupe: there is no BGP session with a peer other on alpha\n")
+    t.is(unknown.error, "troupe: No BGP session to peer other found on alpha.\n")
     t.regex((await troupe("status", "bgp", "--routes")).error, /--routes needs a peer/)
 
     const status = await troupe("status")

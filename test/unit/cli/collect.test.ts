@@ -295,7 +295,7 @@ test.serial("size limits keep the newest logs and report omissions", async (t) =
   const log = files.get("pods/speaker-1/speaker.log") ?? ""
   t.true(log.length > 1024 * 1024 - 200 && log.length < 1024 * 1024 + 100)
   t.true(log.endsWith(line(49_999)))
-  const parts = /^\[(\d+) bytes before this are left out\]\n(line [\s\S]*)$/.exec(log)
+  const parts = /^\[the first (\d+) bytes were omitted\]\n(line [\s\S]*)$/.exec(log)
   t.is(Number(parts?.[1]) + (parts?.[2]?.length ?? 0), all.length)
   t.false(files.has("pods/speaker-2/speaker.log"))
   t.regex(

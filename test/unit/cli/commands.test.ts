@@ -83,7 +83,7 @@ test("a file with nothing to check is an error", async (t) => {
   t.deepEqual(wrong, {
     code: 1,
     out: "",
-    err: "troupe: no metallb.io resource in - (only Service): nothing was checked\n",
+    err: "troupe: No metallb.io resources found in - (only Service).\n",
   })
 })
 

@@ -118,7 +118,7 @@ test("each mode rejects unsupported settings", (t) => {
 test("an alias that no file defines may be in the cluster", (t) => {
   const advertisement = resource("BGPAdvertisement", "b", "{communities: [vpn]}")
   const error = 'invalid community format: vpn\ninvalid community "vpn" in BGP advertisement'
-  const hint = "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects."
+  const hint = "\nThe referenced object is not in the checked files. Add --kubeconfig to include the cluster's objects."
   const at = "7 BGPAdvertisement metallb-system/b spec.communities"
   const errors = (found: readonly string[]) => found.filter((line) => !line.startsWith("warning"))
   t.deepEqual(errors(check(advertisement)), [`${at}: ${error}${hint}`])
@@ -132,7 +132,7 @@ test("a missing Secret is a warning, and a missing BFD profile is an error", (t)
     "{myASN: 1, peerASN: 2, peerAddress: 10.9.9.9, passwordSecret: {name: s}, bfdProfile: b}",
     "v1beta2",
   )
-  const hint = "\nIt is not in the checked files. Add --kubeconfig to include the cluster's objects."
+  const hint = "\nThe referenced object is not in the checked files. Add --kubeconfig to include the cluster's objects."
   const missing =
     'parsing peer p secret ref not found for peer config "metallb-system"/"p"\nfailed to parse peer p password secret'
   const profile = "peer p referencing non existing bfd profile b"
@@ -220,7 +220,7 @@ data:
     ),
     [
       "warning 2 BGPPeer metallb-system/p apiVersion: v1beta1 is deprecated, please use v1beta2",
-      "10 AddressPool metallb-system/old kind: the group metallb.io has no kind AddressPool. Use an IPAddressPool and an advertisement instead",
+      "10 AddressPool metallb-system/old kind: the API group metallb.io has no kind AddressPool. Use an IPAddressPool and an advertisement instead",
       "warning 16 ConfigMap metallb-system/config: Troupe does not read the ConfigMap format of MetalLB before 0.13. Convert it with troupe migrate configmap",
     ],
   )
@@ -230,7 +230,7 @@ test("files that are not manifests are reported", (t) => {
   for (const [text, expected] of [
     ["a: [\n", "2: not YAML: Flow sequence in block collection must be sufficiently indented and end with a ]"],
     ["a: 1\na: 2\n", "2: not YAML: Map keys must be unique"],
-    ["- 1\n", "1: the document is not an object"],
+    ["- 1\n", "1: the document is not a Kubernetes object"],
     ["\nkind: Service\n", "2: the Service has no apiVersion"],
     ["spec: {}\n", "1: the object has no kind"],
   ] as const)
@@ -255,7 +255,7 @@ test("invalid annotations are errors, and unknown ones are warnings", (t) => {
   t.deepEqual(check(around + annotated('troupe.dev/med: "10", example.com/med: "x"')), [])
   t.deepEqual(check(around + annotated('troupe.dev/med: "ten", troupe.dev/MED: "10"')), [
     '22 BGPAdvertisement metallb-system/a metadata.annotations: invalid troupe.dev/med "ten": must be 0 to 4294967295',
-    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: the annotation troupe.dev/MED is unknown for kind BGPAdvertisement. Available: troupe.dev/med, troupe.dev/as-path-prepend",
+    "warning 22 BGPAdvertisement metallb-system/a metadata.annotations: BGPAdvertisement does not support the annotation troupe.dev/MED. Available: troupe.dev/med, troupe.dev/as-path-prepend",
   ])
 })
 

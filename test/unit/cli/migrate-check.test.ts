@@ -137,7 +137,7 @@ test("custom FRR configuration is reported with the setting that keeps it", (t) 
 test("for MetalLB rendered by Argo CD, the check warns that its manifests would be a second load balancer", (t) => {
   const installed = installedMetalLB({ rendered: true, bgp: "frr-k8s" })
   const found = check(...installed, frrDefinition("frrconfigurations"), frrConfiguration("mine"))
-  t.regex(found.next, /^Replace MetalLB's chart with troupe-1.2.3.tgz where it is rendered/)
+  t.regex(found.next, /^Make your deployment tool use troupe-1.2.3.tgz instead/)
   t.deepEqual(
     found.findings.flatMap(({ impact, subject }) => (impact === "same" ? [] : [`${impact} ${subject}`])),
     [
